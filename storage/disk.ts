@@ -141,6 +141,8 @@ export interface File {
   readonly size: number
   /** The descriptor was closed to stay below the limit of open files, so the next call has to open the file again. */
   readonly isEvicted?: boolean
+  /** Grows whenever the descriptor is closed beneath this handle. A later sync may then miss a failed write. */
+  readonly closings?: number
   /** Reads up to `length` bytes at `position` into `target` at `offset`, and returns the number of bytes read. */
   readInto(target: Uint8Array, offset: number, length: number, position: number): number
   /** Reads up to `length` bytes at `position` into a fresh buffer; shorter at the end of the file. */

@@ -1,28 +1,35 @@
-import { damagedJournalName, journalName, logSuffix, offsetName, parseFolderName } from '../file-names.js'
+import type { DirectoryIo } from '../directory-io.js'
+import { damagedJournalName, folderOf, journalName, logSuffix, offsetName, parseFolderName } from '../file-names.js'
 import type { Replay } from '../journal/replay.js'
-import type { LogEnvironment } from '../log/log-environment.js'
+import { rewriteRange } from '../segment/rewrite-range.js'
+import type { SetAsideStore } from '../set-aside/store.js'
 
 /**
  * Syncs what the replay of the journal has written, sets aside what it could not write, and removes the journal. All of
  * that is durable before any later change in the directory. Returns the messages for the operator.
  */
-export function finishReplay({ disk, path, setAside }: LogEnvironment, replay: Replay, timeMs: number): string[] {
+export function finishReplay(
+  io: DirectoryIo,
+  path: string,
+  setAside: SetAsideStore,
+  replay: Replay,
+  timeMs: number,
+): string[] {
+  const { disk } = io
   const notes: string[] = []
-  for (const written of replay.files) {
-    const file = disk.open(written)
-    file.syncNow()
-    file.close()
-  }
+  // The replay has closed its descriptors, so a plain sync could miss a failed write.
+  for (const range of replay.written)
+    io.runInOrder(folderOf(range.path), calls => rewriteRange(calls, range.path, range))
   for (const folder of replay.folders) disk.syncDirectory(folder)
 
   const cause = replay.isDamaged
     ? 'the journal lacks earlier records'
     : 'another program has changed this directory since Ottla crashed'
   const reason = `only the journal had them after a crash, but ${cause}`
-  for (const { folder, topicId, startOffset, endOffset, bytes } of replay.unplaced) {
+  for (const { folder, topicId, startOffset, endOffset, content } of replay.unplaced) {
     const { topic, partition } = parseFolderName(folder)!
     const manifest = { topic, partition, topicId, startOffset, endOffset, kind: 'loss', reason, timeMs } as const
-    setAside.add(path, manifest, [{ name: offsetName(startOffset) + logSuffix, content: bytes }])
+    setAside.add(path, manifest, [{ name: offsetName(startOffset) + logSuffix, content }])
   }
   if (replay.unplaced.length > 0) {
     const text = `Some records of the journal were not written back into their logs, because ${cause}`

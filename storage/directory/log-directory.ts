@@ -265,7 +265,14 @@ export class LogDirectory {
     const result = this.#guarded('writing the records of the file `journal` back into their logs', replay)
     this.#replay = result
     this.#hasDurableWrites = result === null || (!result.isDamaged && result.unplaced.length === 0)
-    this.#wasReplayed = result !== null && result.files.size > 0
+    this.#wasReplayed = result !== null && result.written.length > 0
+
+    // On a full disk, the rest of the start needs the journal's space. A journal that shows a loss must stay until the
+    // controller has learned of that loss.
+    if (result === null || !this.#hasDurableWrites || !this.#environment.journal.isShortOfSpace) return
+    const { path, setAside } = this
+    this.#guarded('syncing the replayed records', () => finishReplay(inlineIo(this.#system), path, setAside, result, 0))
+    this.#replay = null
   }
 
   /** Writes and syncs `meta.properties`. This blocks the event loop, so call it only during startup. */
@@ -292,7 +299,7 @@ export class LogDirectory {
 
     try {
       if (this.#replay === undefined) this.replayJournal()
-      if (this.#replay) notes.push(...finishReplay(this.#environment, this.#replay, nowMs))
+      if (this.#replay) notes.push(...finishReplay(this.io, this.path, this.setAside, this.#replay, nowMs))
       this.#replay = null
       removeCleanShutdown(this.#disk, this.path)
       this.#checkpoints.load(notes, lineage)
@@ -740,11 +747,8 @@ export class LogDirectory {
   #retire(log: PartitionLog, folderState: FolderMark, nowMs: number): string {
     const name = folderName(log.topic, log.partition)
     const to = this.#freeName(log.topic, log.partition, folderState, nowMs)
-    log.release()
-    this.#guarded(`renaming ${log.directoryPath}`, () => {
-      log.leaveJournal()
-      this.#rename(log, to)
-    })
+    log.retire()
+    this.#guarded(`renaming ${log.directoryPath}`, () => this.#rename(log, to))
     if (this.#logs.get(name) === log) {
       this.#logs.delete(name)
       this.#checkpoints.addStaleName(name)

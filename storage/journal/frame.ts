@@ -15,6 +15,8 @@ export const FRAME_HEADER_BYTES = 40
 /** The size of an entry without its key and its bytes. */
 export const ENTRY_OVERHEAD_BYTES = 10
 export const VERSION = 1
+/** A frame lies within one part of the file, so it is no larger than this. */
+export const PART_BYTES_MAX = 8 * 1024 * 1024
 
 const MAGIC = 0x4f_54_4a
 const [VERSION_AT, CRC_AT, LENGTH_AT, SEQUENCE_AT, FIRST_NEEDED_AT, SALT_AT] = [3, 4, 8, 12, 18, 24]
@@ -32,8 +34,22 @@ export interface FrameHeader {
 
 export interface Frame extends FrameHeader {
   readonly version: number
-  readonly entries: Buffer
+  /** Where the frame is in the journal. */
+  readonly at: number
+  readonly length: number
 }
+
+export interface Entry {
+  readonly key: string
+  /** Where the entry's bytes belong in the segment. */
+  readonly position: number
+  /** Where they are in the journal. */
+  readonly at: number
+  readonly length: number
+}
+
+/** Reads from a file, and returns fewer bytes at its end. The next call may overwrite the result. */
+export type ReadBytes = (position: number, length: number) => Buffer
 
 export function toBlocks(bytes: number): number {
   return Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES
@@ -68,35 +84,38 @@ export class FrameBuilder {
     buffer.writeUIntBE(sequence, SEQUENCE_AT, 6)
     buffer.writeUIntBE(firstNeeded, FIRST_NEEDED_AT, 6)
     buffer.write(salt.padEnd(SALT_BYTES), SALT_AT, SALT_BYTES, 'latin1')
-    buffer.writeUInt32BE(checksumOf(buffer, 0, length), CRC_AT)
+    buffer.writeUInt32BE(checksumOf(buffer, length), CRC_AT)
     this.length = FRAME_HEADER_BYTES
     return buffer.fill(0, length, toBlocks(length)).subarray(0, toBlocks(length))
   }
 }
 
 /** The checksum includes the version, so that a flipped bit does not look like a later version. */
-function checksumOf(buffer: Buffer, at: number, length: number): number {
-  return (crc32c(buffer, at + LENGTH_AT, at + length) ^ buffer[at + VERSION_AT]!) >>> 0
+function checksumOf(frame: Buffer, length: number): number {
+  return (crc32c(frame, LENGTH_AT, length) ^ frame[VERSION_AT]!) >>> 0
 }
 
 /** Finds all intact frames of a journal. The first one, which is never overwritten, supplies the salt. */
-export function scanFrames(content: Buffer): Frame[] {
+export function scanFrames(read: ReadBytes): Frame[] {
   const frames: Frame[] = []
-  for (let at = 0; at + FRAME_HEADER_BYTES <= content.length; at += BLOCK_BYTES) {
-    const length = content.readUInt32BE(at + LENGTH_AT)
-    if (content.readUIntBE(at, VERSION_AT) !== MAGIC || length < FRAME_HEADER_BYTES) continue
-    const salt = content.toString('latin1', at + SALT_AT, at + FRAME_HEADER_BYTES)
-    if (at + length > content.length || salt !== (frames[0]?.salt ?? salt)) continue
-    if (content.readUInt32BE(at + CRC_AT) !== checksumOf(content, at, length)) continue
+  for (let at = 0; ; at += BLOCK_BYTES) {
+    const header = read(at, FRAME_HEADER_BYTES)
+    if (header.length < FRAME_HEADER_BYTES) return frames
+    const length = header.readUInt32BE(LENGTH_AT)
+    if (header.readUIntBE(0, VERSION_AT) !== MAGIC || length < FRAME_HEADER_BYTES || length > PART_BYTES_MAX) continue
+    const salt = header.toString('latin1', SALT_AT)
+    if (salt !== (frames[0]?.salt ?? salt)) continue
+    const frame = read(at, length)
+    if (frame.length < length || frame.readUInt32BE(CRC_AT) !== checksumOf(frame, length)) continue
     frames.push({
-      version: content[at + VERSION_AT]!,
-      sequence: content.readUIntBE(at + SEQUENCE_AT, 6),
-      firstNeeded: content.readUIntBE(at + FIRST_NEEDED_AT, 6),
-      salt,
-      entries: content.subarray(at + FRAME_HEADER_BYTES, at + length),
+      version: frame[VERSION_AT]!,
+      sequence: frame.readUIntBE(SEQUENCE_AT, 6),
+      firstNeeded: frame.readUIntBE(FIRST_NEEDED_AT, 6),
+      salt: frames[0]?.salt ?? salt,
+      at,
+      length,
     })
   }
-  return frames
 }
 
 /**
@@ -111,11 +130,13 @@ export function judgeFrames(frames: readonly Frame[]): { readonly needed: Frame[
 }
 
 /** Yields the entries of an intact frame. */
-export function* entriesOf({ entries }: Frame): Generator<{ key: string; position: number; bytes: Buffer }> {
-  for (let at = 0; at < entries.length;) {
-    const keyEnd = at + 2 + entries.readUInt16BE(at)
-    const key = entries.toString('latin1', at + 2, keyEnd)
-    at = keyEnd + 8 + entries.readUInt32BE(keyEnd + 4)
-    yield { key, position: entries.readUInt32BE(keyEnd), bytes: entries.subarray(keyEnd + 8, at) }
+export function* entriesOf(read: ReadBytes, frame: Frame): Generator<Entry> {
+  const bytes = read(frame.at, frame.length)
+  for (let at = FRAME_HEADER_BYTES; at < bytes.length;) {
+    const keyEnd = at + 2 + bytes.readUInt16BE(at)
+    const key = bytes.toString('latin1', at + 2, keyEnd)
+    const length = bytes.readUInt32BE(keyEnd + 4)
+    yield { key, position: bytes.readUInt32BE(keyEnd), at: frame.at + keyEnd + 8, length }
+    at = keyEnd + 8 + length
   }
 }

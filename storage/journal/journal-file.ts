@@ -33,9 +33,20 @@ export class JournalFile {
     return this.#file?.size ?? -1
   }
 
-  /** Returns the size of the file system, or Infinity if it does not tell. This call blocks. */
-  measureVolume(): number {
-    return valueOr(() => this.#system.space(this.#directory).totalBytes || Infinity, Infinity)
+  /** Returns the space that would be free without this file, or Infinity if the system does not tell. It blocks. */
+  measureRoomNow(): number {
+    return valueOr(() => this.#roomIn(this.#system.space(this.#directory)), Infinity)
+  }
+
+  /** Like `measureRoomNow`, but off the event loop, except in inline mode. It may run beside other operations. */
+  async measureRoom(): Promise<number> {
+    if (this.#threads === null) return this.measureRoomNow()
+    const space = await this.#threads.space(this.#directory).catch(() => null)
+    return space === null ? Infinity : this.#roomIn(space)
+  }
+
+  #roomIn({ totalBytes, usableBytes }: ReturnType<Disk['space']>): number {
+    return totalBytes > 0 ? usableBytes + Math.max(this.size, 0) : Infinity
   }
 
   /** Creates the file durably, with `header` as its content. Returns null if that is done already. */

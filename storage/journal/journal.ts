@@ -1,19 +1,20 @@
 import { type Deferred, deferred } from '../control-flow.js'
-import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, toBlocks } from './frame.js'
+import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, PART_BYTES_MAX, toBlocks } from './frame.js'
 import type { JournalFile } from './journal-file.js'
 import { type JournalUser, Parts } from './parts.js'
 
 export interface JournalOptions {
-  /** The size of a part: a multiple of 16 KiB. The other limits follow from it. */
+  /** The largest size of a part: a multiple of 16 KiB. The other limits follow from it. */
   readonly partBytes?: number | undefined
   /** Returns a text of at least 16 random characters. */
   readonly newSalt?: () => string
 }
 
 const PART_BYTES_MIN = 64 * 1024
-const PART_BYTES_MAX = 8 * 1024 * 1024
-/** A small volume gets smaller parts, so that all 16 of them take at most a sixteenth of it. */
-const PARTS_PER_VOLUME = 256
+/** Little free space makes the parts smaller, so that all 16 of them take at most a sixteenth of it. */
+const PARTS_PER_ROOM = 256
+/** The free space is measured before the file grows, and whenever the logs have grown by this much or by a part. */
+const UNMEASURED_BYTES_MAX = 4 * 1024 * 1024
 const FRAMES_PER_PART = 4
 /** That is usually 256 KiB. Writing more bytes twice would take longer than syncing their own file. */
 const ENTRIES_PER_PART = 32
@@ -32,23 +33,25 @@ const TIDIES_MAX = 10
 
 const done = Promise.resolve()
 
-function fitPartBytes(volumeBytes: number): number {
-  const fitting = 2 ** Math.floor(Math.log2(volumeBytes / PARTS_PER_VOLUME))
-  return Math.min(Math.max(fitting, PART_BYTES_MIN), PART_BYTES_MAX)
-}
-
 /**
  * Makes the appends of all logs of a directory durable with one write. A frame is written as soon as the previous one
  * is on the device, and collects entries until then. After a failure, nothing more is written.
+ *
+ * The journal only borrows free space. When that shrinks, the journal takes no more entries, has its logs sync, and
+ * removes its file. The next file has smaller parts. If not even the smallest ones fit, logs sync their own files.
  */
 export class Journal {
-  /** The most bytes that one entry may have. */
-  readonly entryBytesMax: number
   readonly #file: JournalFile
-  readonly #partBytes: number
+  readonly #partBytesMax: number
   readonly #newSalt: () => string
   /** Takes the directory offline, and returns the error for the callers. */
   readonly #fail: (cause: unknown) => Error
+  /** The space that would be free without the journal, as last measured. */
+  #roomBytes: number
+  #unmeasuredBytes = 0
+  #measuring: Promise<void> | null = null
+  /** It changes only while there is no file. */
+  #partBytes = 0
   #parts: Parts
   /** The frame that collects entries, and the one whose buffer the running write uses. Both are made on demand. */
   #open: FrameBuilder | null = null
@@ -71,16 +74,25 @@ export class Journal {
 
   constructor(file: JournalFile, options: JournalOptions, fail: (cause: unknown) => Error) {
     this.#file = file
-    this.#partBytes = options.partBytes ?? fitPartBytes(file.measureVolume())
+    this.#partBytesMax = options.partBytes ?? PART_BYTES_MAX
     this.#newSalt = options.newSalt ?? (() => '')
     this.#fail = fail
-    this.entryBytesMax = this.#partBytes / ENTRIES_PER_PART
-    this.#parts = new Parts(this.#partBytes, this.#sequence)
+    this.#roomBytes = file.measureRoomNow()
+    this.#parts = this.#fitParts()
+  }
+
+  /** The most bytes that one entry may have. */
+  get entryBytesMax(): number {
+    return this.#partBytes / ENTRIES_PER_PART
+  }
+
+  get isShortOfSpace(): boolean {
+    return this.#roomBytes < this.#partBytes * PARTS_PER_ROOM
   }
 
   /** While the journal is full, logs must sync their own files. */
   get isFull(): boolean {
-    return this.#parts.isFull || this.#failure !== null
+    return this.#parts.isFull || this.isShortOfSpace || this.#failure !== null
   }
 
   /** The number of the latest entry. */
@@ -129,7 +141,13 @@ export class Journal {
   /** Notes that a log has synced the bytes of its entries up to the number `entry`, with the names of its files. */
   settle(user: JournalUser, entry: number): void {
     this.#parts.unpin(user, entry)
-    if (this.#tidies >= TIDIES_MAX) this.#removeIfUnused()
+    if (this.#tidies >= TIDIES_MAX || this.isShortOfSpace) this.#removeIfUnused()
+  }
+
+  /** Call this for each append to any log of the directory. */
+  noteAppended(bytes: number): void {
+    this.#unmeasuredBytes += bytes
+    if (this.#unmeasuredBytes >= Math.min(UNMEASURED_BYTES_MAX, this.#partBytes)) this.#watchSpace()
   }
 
   /** Durably voids all entries of a segment. In inline mode, that is done on return, and the result is null. */
@@ -155,16 +173,39 @@ export class Journal {
 
   /** Has all logs sync, so that no entry gets old. Removes the file if it was not used since the last call. */
   tidy(): void {
-    if (this.#file.size < 0) return
+    this.#watchSpace()
+    if (this.#file.size < 0 || this.#failure !== null) return
     this.#tidies++
     if (this.#entries === this.#entriesAtTidy) this.#removeIfUnused()
     this.#entriesAtTidy = this.#entries
     this.#parts.checkpoint(Infinity)
   }
 
+  #watchSpace(): void {
+    this.#unmeasuredBytes = 0
+    // Without a file, the journal has no space to give back, and it measures again before it takes any.
+    if (this.#file.size >= 0 || this.#partBytes < this.#partBytesMax || this.isShortOfSpace) void this.#measure()
+  }
+
+  #measure(): Promise<void> {
+    return (this.#measuring ??= this.#file.measureRoom().then(roomBytes => {
+      this.#measuring = null
+      this.#roomBytes = roomBytes
+      if (this.isShortOfSpace && this.#failure === null) this.#parts.checkpoint(Infinity)
+      if (this.isShortOfSpace || this.#file.size < 0) this.#removeIfUnused()
+    }))
+  }
+
+  #fitParts(): Parts {
+    const fitting = 2 ** Math.floor(Math.log2(this.#roomBytes / PARTS_PER_ROOM))
+    this.#partBytes = Math.min(Math.max(fitting, PART_BYTES_MIN), this.#partBytesMax)
+    return new Parts(this.#partBytes, this.#sequence)
+  }
+
   #removeIfUnused(): void {
     if (this.#parts.hasUsers || this.#running !== null || this.#failure !== null) return
-    this.#running = this.#writeFrames(this.#remove())
+    if (this.#file.size < 0) this.#parts = this.#fitParts()
+    else this.#running = this.#writeFrames(this.#remove())
   }
 
   /** Removes the file. Call this when all logs are synced and closed. */
@@ -196,7 +237,10 @@ export class Journal {
     try {
       await after
       while (this.#written !== null && this.#failure === null) {
+        if (this.#parts.endOf(toBlocks(this.#open!.length)) > this.#file.size) await this.#measure()
+        // In inline mode, a release may have written the frame meanwhile.
         written = this.#written
+        if (written === null || this.#failure !== null) break
         const creating = this.#create()
         if (creating !== null) await creating
         if (this.#failure !== null) break
@@ -209,6 +253,7 @@ export class Journal {
       this.#onError(error, written)
     }
     this.#running = null
+    if (this.isShortOfSpace) this.#removeIfUnused()
   }
 
   #onError(error: unknown, written: Deferred | null): Error {
@@ -236,7 +281,8 @@ export class Journal {
     const bytes = frame.finish({ sequence, firstNeeded, salt: this.#salt })
     const [end, { size }] = [position + bytes.length, this.#file]
     const growth = Math.min(Math.max(size, GROWTH_BYTES_MIN), GROWTH_BYTES_MAX, parts.end - end)
-    const chunks = end > size && bytes.length < this.entryBytesMax ? [bytes, Buffer.alloc(growth)] : [bytes]
+    const growsAhead = end > size && bytes.length < this.entryBytesMax && !this.isShortOfSpace
+    const chunks = growsAhead ? [bytes, Buffer.alloc(growth)] : [bytes]
 
     const onWritten = (): void => {
       this.#firstReplayed = Math.max(this.#firstReplayed, firstNeeded)
@@ -248,7 +294,7 @@ export class Journal {
 
   async #remove(): Promise<void> {
     const sequence = this.#sequence
-    this.#parts = new Parts(this.#partBytes, sequence)
+    this.#parts = this.#fitParts()
     this.#tidies = 0
     this.#open = null
     this.#spare = null

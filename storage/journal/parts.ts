@@ -74,6 +74,11 @@ export class Parts {
     this.#retire()
   }
 
+  /** Where a frame of this size would end if it were placed now. */
+  endOf(bytes: number): number {
+    return (this.#position + bytes > this.end ? this.#nextStart : this.#position) + bytes
+  }
+
   /** Returns the position for a frame. */
   place(sequence: number, bytes: number): number {
     if (this.#position + bytes > this.end) {
@@ -101,8 +106,13 @@ export class Parts {
     return waiting > 0 && waiting >= Math.min(WAITING_PARTS_MAX, this.#needed[0]!.users.size / USERS_PER_PART)
   }
 
+  get #nextStart(): number {
+    return this.#free[0] ?? BLOCK_BYTES + this.#partBytes * this.#count
+  }
+
   #begin(firstSequence: number): void {
-    this.#position = this.#free.shift() ?? BLOCK_BYTES + this.#partBytes * this.#count++
+    this.#position = this.#nextStart
+    if (this.#free.shift() === undefined) this.#count++
     this.#needed.push({ start: this.#position, firstSequence, users: new Map() })
   }
 

@@ -1,21 +1,17 @@
+import { sizeInBytes } from '#protocol/records/batch.js'
 import { formatPartitionMetadata, readPartitionMetadata } from '../checkpoints/checkpoint.js'
-import { type Disk, type File, readIfPresent } from '../disk.js'
+import type { Disk, File } from '../disk.js'
 import { folderOf, journalName, nameOf, offsetOfName, partitionMetadataName } from '../file-names.js'
 import { LogError } from '../log-error.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
+import type { WrittenRange } from '../segment/rewrite-range.js'
 import { isSegmentName } from '../set-aside/entry.js'
-import { entriesOf, type Frame, judgeFrames, scanFrames, VERSION } from './frame.js'
+import { judgeFrames, scanFrames, VERSION } from './frame.js'
+import { JournalReader, type Run } from './reader.js'
 
 /** A batch's offset, length and leader epoch come before this byte. Its checksum covers the rest. */
 const CHECKED_FROM = 16
 const KEY = /^([\w-]{22}) ([\w.-]+-\d+\/\d{20}\.log)$/
-
-/** Consecutive entries of one segment. They hold whole batches. */
-interface Run {
-  readonly position: number
-  end: number
-  readonly pieces: Buffer[]
-}
 
 /** Batches that the journal has, and that their segment lacks and cannot take. */
 export interface Unplaced {
@@ -23,71 +19,86 @@ export interface Unplaced {
   readonly topicId: string
   readonly startOffset: number
   readonly endOffset: number
-  readonly bytes: Buffer
+  /** Reads the batches from the journal. Each chunk overwrites the previous one. */
+  readonly content: Iterable<Buffer>
 }
 
+type Written = WrittenRange & { readonly path: string }
+
 export interface Replay {
-  /** The files and the folders that must be synced before the journal may be removed. */
-  readonly files: ReadonlySet<string>
-  readonly folders: ReadonlySet<string>
+  /** The ranges of files, and the folders, that must be synced before the journal may be removed. */
+  readonly written: readonly Written[]
+  readonly folders: readonly string[]
   readonly unplaced: readonly Unplaced[]
   /** Whether frames are missing that were once on the device. */
   readonly isDamaged: boolean
 }
 
+/** A run of which a segment has only the first `equalBytes`. */
+interface Missing {
+  readonly run: Run
+  readonly equalBytes: number
+}
+
 /**
  * Writes the journal's entries back into their segments, and returns null if there is no journal. The result is a state
  * that the power failure could have left by luck, so recovery needs to know nothing about the journal. The replay can
- * be repeated. With `isForeign`, another broker has used the directory since, and nothing is written.
+ * be repeated, and needs no disk space except for bytes that the files lack. With `isForeign`, another broker has used
+ * the directory since, and nothing is written.
  */
 export function replayJournal(disk: Disk, directory: string, isForeign: boolean): Replay | null {
-  const content = readIfPresent(disk, `${directory}/${journalName}`)
-  if (content === null) return null
-  const frames = scanFrames(content)
-  if (frames.some(({ version }) => version !== VERSION)) {
-    const text = `${directory}/${journalName} has records of a newer version of Ottla. Start and stop that version first.`
-    throw new LogError('KAFKA_STORAGE_ERROR', text)
-  }
+  const path = `${directory}/${journalName}`
+  if (!disk.exists(path)) return null
+  const journal = new JournalReader(disk, path)
+  try {
+    const frames = scanFrames(journal.read)
+    if (frames.some(({ version }) => version !== VERSION)) {
+      const text = `${path} has records of a newer version of Ottla. Start and stop that version first.`
+      throw new LogError('KAFKA_STORAGE_ERROR', text)
+    }
 
-  const { needed, isDamaged } = judgeFrames(frames)
-  const replay = { files: new Set<string>(), unplaced: [] as Unplaced[], isDamaged }
-  for (const [key, runs] of collectRuns(needed)) {
-    const [, topicId, name] = KEY.exec(key) ?? []
-    if (topicId === undefined) continue
-    const missing = replaySegment(disk, `${directory}/${name}`, topicId, runs, isForeign ? null : replay.files)
-    if (missing.length === 0) continue
-    const offsets = { startOffset: baseOffsetAt(missing, 0), endOffset: endOffsetOf(missing) }
-    replay.unplaced.push({ folder: folderOf(name!), topicId, ...offsets, bytes: missing })
+    const { needed, isDamaged } = judgeFrames(frames)
+    const written: Written[] = []
+    const unplaced: Unplaced[] = []
+    for (const [key, runs] of journal.collectRuns(needed)) {
+      const [, topicId, name] = KEY.exec(key) ?? []
+      if (topicId === undefined) continue
+      const missing = replaySegment(disk, journal, `${directory}/${name}`, topicId, runs, isForeign ? null : written)
+      if (missing.length === 0) continue
+      const startOffset = baseOffsetAt(journal.readRun(missing[0]!.run), missing[0]!.equalBytes)
+      const endOffset = endOffsetOf(journal.readRun(missing.at(-1)!.run))
+      const content = readMissing(disk, path, missing)
+      unplaced.push({ folder: folderOf(name!), topicId, startOffset, endOffset, content })
+    }
+    const idFiles = written.filter(({ path }) => nameOf(path) === partitionMetadataName)
+    return { written, folders: idFiles.map(({ path }) => folderOf(path)), unplaced, isDamaged }
+  } finally {
+    journal.close()
   }
-  const idFiles = [...replay.files].filter(path => nameOf(path) === partitionMetadataName)
-  return { ...replay, folders: new Set(idFiles.map(folderOf)) }
 }
 
-/** Returns the entries that no release has voided, by the keys of their segments. */
-function collectRuns(frames: readonly Frame[]): Map<string, Run[]> {
-  const segments = new Map<string, Run[]>()
-  for (const frame of frames) {
-    for (const { key, position, bytes } of entriesOf(frame)) {
-      if (bytes.length === 0) {
-        segments.delete(key)
-        continue
-      }
-      const runs = segments.get(key) ?? []
-      segments.set(key, runs)
-      if (runs.at(-1)?.end !== position) runs.push({ position, end: position, pieces: [] })
-      runs.at(-1)!.pieces.push(bytes)
-      runs.at(-1)!.end += bytes.length
-    }
+function* readMissing(disk: Disk, path: string, missing: readonly Missing[]): Generator<Buffer> {
+  const journal = new JournalReader(disk, path)
+  try {
+    for (const { run, equalBytes } of missing) yield journal.readRun(run).subarray(equalBytes)
+  } finally {
+    journal.close()
   }
-  return segments
 }
 
 /**
- * Writes the runs of one segment, and adds the files that it relies on to `files`. If that is null, it only compares.
- * Returns the batches that the segment still lacks.
+ * Writes the runs of one segment, and adds the ranges that it relies on to `written`. If that is null, it only
+ * compares. Returns the runs that the segment still lacks.
  */
-function replaySegment(disk: Disk, path: string, topicId: string, runs: Run[], files: Set<string> | null): Buffer {
-  const all = () => Buffer.concat(runs.flatMap(({ pieces }) => pieces))
+function replaySegment(
+  disk: Disk,
+  journal: JournalReader,
+  path: string,
+  topicId: string,
+  runs: readonly Run[],
+  written: Written[] | null,
+): Missing[] {
+  const all = () => runs.map(run => ({ run, equalBytes: 0 }))
   const [folder, baseOffset] = [folderOf(path), offsetOfName(nameOf(path))]
   const idPath = `${folder}/${partitionMetadataName}`
   const foundId = readPartitionMetadata(disk, idPath)
@@ -97,28 +108,36 @@ function replaySegment(disk: Disk, path: string, topicId: string, runs: Run[], f
   const offsets = disk.list(folder).flatMap(({ name }) => (isSegmentName(name) ? offsetOfName(name) : []))
   const nextOffset = offsets.find(offset => offset > baseOffset) ?? Infinity
   const isFromStart = runs[0]!.position === 0
-  const mayCreate = () => files !== null && isFromStart && [Infinity, endOffsetOf(all())].includes(nextOffset)
-  if (!offsets.includes(baseOffset) && !mayCreate()) return all()
+  const fillsGap = () => [Infinity, endOffsetOf(journal.readRun(runs.at(-1)!))].includes(nextOffset)
+  if (!offsets.includes(baseOffset) && !(written !== null && isFromStart && fillsGap())) return all()
 
   const file = disk.open(path, { create: true })
   try {
-    const missing: Buffer[] = []
-    for (const { position, pieces } of runs) {
-      const bytes = Buffer.concat(pieces)
-      const found = file.read(position, bytes.length)
+    const missing: Missing[] = []
+    // Only the last consecutive runs need a sync. The entries have a gap only where the segment was synced.
+    let last: Written | null = null
+    for (const run of runs) {
+      const { position, end } = run
+      const bytes = journal.readRun(run)
+      const found = journal.readBeside(file, run)
       const hasRoom = position <= file.size && endOffsetOf(bytes) <= nextOffset && missing.length === 0
-      // Write equal bytes too. After a failed sync, they may be only in the page cache, and count as written there.
-      if (files !== null && hasRoom && (isTornCopy(found, bytes) || !hasOtherBatch(file, position, bytes))) {
-        file.writeAt(position, bytes)
-        files.add(path)
-      } else if (!found.equals(bytes)) missing.push(bytes.subarray(countEqualBatches(found, bytes)))
+      const isFree = () => isTornCopy(found, bytes) || !hasOtherBatch(file, last?.end ?? 0, position, bytes)
+      if (written !== null && hasRoom && isFree()) {
+        if (!found.equals(bytes)) file.writeAt(position, bytes)
+        // Equal bytes count as written too. After a failed sync, they may be only in the page cache.
+        const range = { path, position, end, offset: baseOffsetAt(bytes, 0) }
+        last = last?.end === position ? { ...range, position: last.position, offset: last.offset } : range
+        // A batch that was damaged before it reached the journal is left to recovery, and must not fail every start.
+        if (!areIntact(bytes)) last = { ...last, offset: undefined }
+      } else if (!found.equals(bytes)) missing.push({ run, equalBytes: countEqualBatches(found, bytes) })
     }
+    if (last === null) return missing
+
+    written!.push(last)
+    if (foundId === null) disk.writeFile(idPath, formatPartitionMetadata(topicId))
     // Only a segment whose entries begin at its start may have a name or a topic id that was never synced.
-    if (files?.has(path) === true && (isFromStart || foundId === null)) {
-      disk.writeFile(idPath, formatPartitionMetadata(topicId))
-      files.add(idPath)
-    }
-    return Buffer.concat(missing)
+    if (isFromStart || foundId === null) written!.push({ path: idPath, position: 0, end: disk.fileSize(idPath) })
+    return missing
   } finally {
     file.close()
   }
@@ -130,9 +149,9 @@ function isTornCopy(found: Buffer, bytes: Buffer): boolean {
 }
 
 /** Whether `bytes` would overwrite an intact batch that is not one of their own. */
-function hasOtherBatch(file: File, position: number, bytes: Buffer): boolean {
-  // Begin at the start of the file. If another broker has compacted it, `position` may now be inside a batch.
-  for (let at = 0; at < position + bytes.length;) {
+function hasOtherBatch(file: File, boundary: number, position: number, bytes: Buffer): boolean {
+  // Begin where a batch is known to start. If another broker has compacted the file, `position` may be inside a batch.
+  for (let at = boundary; at < position + bytes.length;) {
     const size = completeSizeAt(file.read(at, HEADER_BYTES_MAX), 0, file.size - at)
     if (size === 0 && at >= position) return false
     if (at + size > position) {
@@ -152,6 +171,12 @@ function* batchPositions(bytes: Buffer): Generator<number> {
     size = completeSizeAt(bytes, at, bytes.length - at)
     if (size > 0) yield at
   }
+}
+
+function areIntact(bytes: Buffer): boolean {
+  let end = 0
+  for (const at of batchPositions(bytes)) if (at === end && isIntactAt(bytes, at)) end += sizeInBytes(bytes, at)
+  return end === bytes.length
 }
 
 function endOffsetOf(bytes: Buffer): number {

@@ -106,6 +106,7 @@ export class Appender {
     try {
       if (environment.failure !== null) throw environment.offlineError()
       if (segment.file.size !== segment.size) throw new Error(`${segment.file.path} does not have the expected size`)
+      segment.beforeWrite(this.#buffers[0]!, this.#starts[0]!, state.syncsWrites)
       if (pieces === 1) segment.file.appendFrom(this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
       else segment.file.append(this.#views())
       for (const transaction of this.#aborted) segment.aborted.append(transaction)
@@ -116,6 +117,7 @@ export class Appender {
     }
     state.bytesAppended += this.#bytes
     environment.bytesAppended += this.#bytes
+    environment.journal.noteAppended(this.#bytes)
     segment.noteWritten(this.#bytes, environment.bytesAppended)
     const isSynced = state.config.flushMessages === 1
     if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!, isSynced)

@@ -1,3 +1,4 @@
+import { strict as assert } from 'node:assert'
 import { ignoreMissing } from '../disk.js'
 import { done as called, type FileCalls, type FileSteps } from '../file-job.js'
 import { logSuffix, metadataTopic, offsetName, partitionMetadataName } from '../file-names.js'
@@ -44,6 +45,7 @@ export class LogJournal implements JournalUser {
   #written = done
   /** The segments whose entries a replay could still use, oldest first. */
   #journaled: Journaled[] = []
+  #hasEnded = false
 
   constructor(state: LogState, syncer: Syncer, lastWrite: LastWrite) {
     this.#state = state
@@ -54,7 +56,9 @@ export class LogJournal implements JournalUser {
   }
 
   syncInBackground(): void {
-    if (!this.#state.isClosed) this.#syncer.syncInBackground()
+    const { isClosed, name } = this.#state
+    if (!isClosed) this.#syncer.syncInBackground()
+    else assert(this.#hasEnded, `the end of a log releases its entries: ${name} is closed, but keeps the journal`)
   }
 
   /** Resolves when all written batches would survive a power failure. */
@@ -81,9 +85,14 @@ export class LogJournal implements JournalUser {
 
   /** Voids all entries of the log. Call this before its folder is renamed, because a new log may get the name. */
   releaseAll(): void {
-    const { environment, place } = this.#state
-    if (this.#journaled.length === 0) return
     for (const journaled of this.#journaled) this.#release(journaled)
+    this.end()
+  }
+
+  /** Lets the journal reuse the log's entries. Each must be synced or released, at least in the write queue. */
+  end(): void {
+    const { environment, place } = this.#state
+    this.#hasEnded = true
     const settle = (): void => environment.journal.settle(this, Infinity)
     environment.io.whenWritten(place.path).then(settle, () => {})
   }
@@ -187,9 +196,9 @@ export class LogJournal implements JournalUser {
     this.#journaled = this.#journaled.filter(other => other !== journaled)
     journaled.sequence = -1
     if (!environment.journal.mayReplay(sequence)) return
+    if (segment.syncedSize < segment.size) segment.syncNow()
     environment.io.runInOrder(place.path, function* (calls, folder) {
       if (endOffset > recoveryPoint) {
-        yield* syncIfPresent(calls, `${folder}/${offsetName(segment.baseOffset)}${logSuffix}`)
         yield* syncIfPresent(calls, `${folder}/${partitionMetadataName}`)
         yield* called(calls.syncDirectory(folder))
       }

@@ -1,3 +1,4 @@
+import { metadataTopic } from '../file-names.js'
 import { LogError } from '../log-error.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import type { LogPlace, Segment } from '../segment/segment.js'
@@ -198,6 +199,11 @@ export class LogState {
 
   endCompacting(): void {
     this.#isCompacting = false
+  }
+
+  /** Whether acknowledgements can wait for a sync of this log. */
+  get syncsWrites(): boolean {
+    return this.config.flushMessages !== Infinity || this.topic === metadataTopic
   }
 
   get isClosed(): boolean {

@@ -759,15 +759,21 @@ export class PartitionLog {
       // Sync the folder and the topic id even without appends, because a clean startup assumes they are durable.
       await this.#syncer.sync()
     }
+    this.#journal.end()
     this.release()
   }
 
-  /** Voids the log's entries in the journal. Call this before its folder is renamed. */
-  leaveJournal(): void {
-    this.#journal.releaseAll()
+  /** Voids the log's entries in the journal, and closes it. Call this before its folder is renamed. Throws LogError. */
+  retire(): void {
+    const { environment, place } = this.state
+    try {
+      environment.guarded(`renaming ${place.path}`, () => this.#journal.releaseAll())
+    } finally {
+      this.release()
+    }
   }
 
-  /** Closes all files without syncing. */
+  /** Closes all files without syncing, as a crash would. */
   release(): void {
     this.state.close()
   }

@@ -1,8 +1,7 @@
-import { done } from '../file-job.js'
-import { logSuffix, metadataTopic, offsetName } from '../file-names.js'
+import { logSuffix, offsetName } from '../file-names.js'
+import { rewriteRange } from '../segment/rewrite-range.js'
 import type { LogState } from './log-state.js'
 
-const CHUNK_BYTES = 4 * 1024 * 1024
 /** A log that syncs its writes has far fewer bytes than this waiting for a sync. */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024
 
@@ -14,8 +13,7 @@ const WAITING_BYTES_MAX = 32 * 1024 * 1024
  * So the end of a log that syncs its writes is rewritten after every crash. Later changes and syncs of the log wait.
  */
 export function rewriteUnsynced(state: LogState, offset: number): void {
-  const { environment, place, config, topic } = state
-  const syncsWrites = config.flushMessages !== Infinity || topic === metadataTopic
+  const { environment, place, syncsWrites } = state
   let leftBytes = environment.hadFailure ? Infinity : syncsWrites ? WAITING_BYTES_MAX : 0
   if (offset >= state.logEndOffset) return
 
@@ -24,17 +22,8 @@ export function rewriteUnsynced(state: LogState, offset: number): void {
     const { size, baseOffset } = segment
     const from = Math.max(baseOffset < offset ? segment.positionBefore(offset) : 0, size - leftBytes)
     leftBytes -= size - from
-    environment.io.runInOrder(place.path, function* (calls, folder) {
-      const file = yield* done(calls.open(`${folder}/${offsetName(baseOffset)}${logSuffix}`))
-      try {
-        const buffer = Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, size - from))
-        for (let at = from; at < size; at += buffer.length) {
-          const count = yield* done(calls.read(file, buffer, at))
-          yield* done(calls.overwrite(file, at, buffer.subarray(0, count)))
-        }
-      } finally {
-        file.close()
-      }
-    })
+    const name = offsetName(baseOffset) + logSuffix
+    const range = { position: from, end: size }
+    environment.io.runInOrder(place.path, (calls, folder) => rewriteRange(calls, `${folder}/${name}`, range))
   }
 }

@@ -19,6 +19,10 @@ export class QueuedFile implements File {
     return this.#file.size
   }
 
+  get closings(): number {
+    return this.#file.stored.closings
+  }
+
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
     return this.#open.read(target, offset, length, position)
   }

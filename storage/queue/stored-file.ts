@@ -36,6 +36,7 @@ export class StoredFile {
   #users = 0
   #blocks: Block[] | null = null
   #truncations = 0
+  #closings = 0
   /**
    * Appends are grouped into periods of `RECENT_MS`. The current period began at time `#periodAt` and file position
    * `#periodFrom`. Bytes from position `#recentFrom` on are recent enough to be assumed cached.
@@ -63,6 +64,12 @@ export class StoredFile {
     return this.#context.usesPageCache ? this.file : null
   }
 
+  /** See `File.closings`. */
+  get closings(): number {
+    const { file } = this
+    return this.#closings + (file?.closings ?? 0)
+  }
+
   hold(): void {
     this.#users++
   }
@@ -74,8 +81,10 @@ export class StoredFile {
   /** Closes the descriptor when its running operations have ended. The next use opens the file again. */
   closeDescriptor(): void {
     const file = this.#file
+    if (file === null) return
     this.#file = null
-    if (file !== null) this.#close(file)
+    this.#closings += (file.closings ?? 0) + 1
+    this.#close(file)
   }
 
   /** Closes a file off the event loop. Ignores errors, because failed writes and syncs are reported separately. */

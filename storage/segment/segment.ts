@@ -1,5 +1,13 @@
 import { type Disk, type File, isMissing } from '../disk.js'
-import { deletedSuffix, indexSuffix, logSuffix, offsetName, timeIndexSuffix, txnIndexSuffix } from '../file-names.js'
+import {
+  deletedSuffix,
+  indexSuffix,
+  logSuffix,
+  nameOf,
+  offsetName,
+  timeIndexSuffix,
+  txnIndexSuffix,
+} from '../file-names.js'
 import { LogError } from '../log-error.js'
 import { movedError } from '../system/path-steps.js'
 import { type AbortedDigest, AbortedIndex, type AbortedTransaction, NO_ABORTS } from './aborted-index.js'
@@ -9,8 +17,10 @@ import { digestBatch, type RecordedSegment } from './digest.js'
 import type { HeaderCursor } from './header-cursor.js'
 import type { IndexOwner } from './index-file.js'
 import type { IndexPageCache } from './index-page-cache.js'
+import { rewriteRange } from './rewrite-range.js'
 import type { SegmentEnvironment } from './segment-environment.js'
 import { SparseIndexes } from './sparse-indexes.js'
+import { type UnsyncedWrite, UnsyncedWrites } from './unsynced-writes.js'
 
 /** The folder of a partition, which may be renamed. */
 export interface LogPlace {
@@ -79,6 +89,13 @@ export class Segment implements IndexOwner {
   #digest = 0
   #digestedBytes = -1
   #onRewrite: (() => void) | null = null
+  /** Null until this process writes to the segment. */
+  #unsynced: UnsyncedWrites | null = null
+  /**
+   * Whether records would be lost if a sync missed a failed write. That is false for a log that does not sync its
+   * writes: it has promised nothing, and might have to write a whole segment again.
+   */
+  #needsCertainSyncs = false
 
   constructor(options: SegmentOptions) {
     this.#environment = options.environment
@@ -110,6 +127,13 @@ export class Segment implements IndexOwner {
     return this.#appendedBytes
   }
 
+  /** Call this before the batch at `at` in `buffer` is appended to the log file. */
+  beforeWrite(buffer: Buffer, at: number, needsCertainSyncs: boolean): void {
+    this.#needsCertainSyncs ||= needsCertainSyncs
+    this.#unsynced ??= new UnsyncedWrites()
+    this.#unsynced.note(this.file, this.#size, buffer, at)
+  }
+
   /** Counts the bytes that the Appender has written to the log file. */
   noteWritten(bytes: number, appendMark: number): void {
     this.#size += bytes
@@ -119,6 +143,7 @@ export class Segment implements IndexOwner {
 
   /** Writes batches of `bytes` in total that compaction or a repair has copied. They do not count as appended. */
   writeCopied(batches: Buffer[], bytes: number): void {
+    this.beforeWrite(batches[0]!, 0, true)
     this.file.append(batches)
     this.#size += bytes
   }
@@ -157,6 +182,7 @@ export class Segment implements IndexOwner {
   /** Sets a callback that is called once, before the log file is next truncated, renamed or removed. */
   beforeRewrite(onRewrite: () => void): void {
     this.#onRewrite = onRewrite
+    this.#needsCertainSyncs = true
   }
 
   #announceRewrite(): void {
@@ -465,6 +491,7 @@ export class Segment implements IndexOwner {
     )
     if (position < this.file.size) this.file.truncate(position)
     this.#size = position
+    this.#unsynced?.truncate(position)
     // Keep `syncedSize` below the new size, so that the next sync does not skip the truncated file.
     this.#syncedSize = Math.min(this.syncedSize, position - 1)
     this.#isTruncationUnsynced = true
@@ -482,9 +509,53 @@ export class Segment implements IndexOwner {
   }
 
   syncNow(): void {
-    this.file.syncNow()
+    const write = this.#oldestToConfirm
+    if (write === null || write.file === this.#file) this.file.syncNow()
+    this.#rewriteIfUnwatched(write)
+    this.#unsynced?.beginSync()()
     this.#isTruncationUnsynced = false
     this.#syncedSize = this.size
+  }
+
+  get #oldestToConfirm(): UnsyncedWrite | null {
+    return this.#needsCertainSyncs ? (this.#unsynced?.oldest ?? null) : null
+  }
+
+  /** Whether a sync would still report a failure of this write, or of a later one. See UnsyncedWrites. */
+  #isWatched(write: UnsyncedWrite | null): boolean {
+    return write === null || (write.file === this.#file && write.file.closings === write.closings)
+  }
+
+  /**
+   * Checks, rewrites and syncs the batches from `write` on, before any later change of the folder, unless their
+   * descriptor is still open by then.
+   */
+  #rewriteIfUnwatched(write: UnsyncedWrite | null): void {
+    if (write === null) return
+    const { file, closings, position, offset } = write
+    const [environment, isSameHandle, path] = [this.#environment, file === this.#file, this.pathOf(logSuffix)]
+    const range = { position, offset, end: this.size }
+    environment.io.runInOrder(this.#place.path, function* (calls, folder) {
+      if (isSameHandle && file.closings === closings) return
+      try {
+        yield* rewriteRange(calls, `${folder}/${nameOf(path)}`, range)
+      } catch (error) {
+        // A file that another program has removed needs a repair instead of a sync.
+        if (!isMissing(error) || !environment.isDamage(error)) throw error
+        environment.suspect(path)
+      }
+    })
+  }
+
+  async #syncBatches(): Promise<void> {
+    const [write, onSynced] = [this.#oldestToConfirm, this.#unsynced?.beginSync()]
+    if (this.#isWatched(write)) await this.file.sync()
+    if (!this.isRemoved && !this.#isWatched(write)) {
+      // Ask again, because a truncation or `syncNow` may have dealt with that write meanwhile.
+      this.#rewriteIfUnwatched(this.#oldestToConfirm)
+      await this.#environment.io.whenWritten(this.#place.path)
+    }
+    onSynced?.()
   }
 
   /** Removes the index entries from `offset` on, after the write of their batches has failed. */
@@ -536,7 +607,7 @@ export class Segment implements IndexOwner {
       // Start the syncs inside async functions. Otherwise a synchronous throw would skip `Promise.all`, and nothing
       // would handle a rejection of the syncs already started.
       const runs: (() => Promise<void>)[] = []
-      if (this.syncedSize < size) runs.push(() => this.file.sync())
+      if (this.syncedSize < size) runs.push(() => this.#syncBatches())
       if (this.#abortedIndex !== null) runs.push(() => this.aborted.sync())
       if (withIndexes) for (const file of this.#indexes?.openFiles ?? []) runs.push(() => file.sync())
       await Promise.all(runs.map(async run => run()))

@@ -17,8 +17,8 @@ export interface KeptFile {
   readonly name: string
   /** If set, the bytes from `position` on are copied to a file named `as`. Otherwise the file is hard-linked. */
   readonly copy?: { readonly position: number; readonly as: string }
-  /** If set, the file is created with these bytes, which the log does not have. */
-  readonly content?: Buffer
+  /** If set, the file is created with these chunks, which the log does not have. */
+  readonly content?: Iterable<Buffer>
 }
 
 export interface NewEntry {
@@ -107,7 +107,7 @@ function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: st
     // A linked segment needs the sync too, because its records may be only in the page cache.
     bytes += yield* syncFile(calls, to, content)
   }
-  yield* syncFile(calls, `${path}/${manifestName}`, formatManifest(manifest))
+  yield* syncFile(calls, `${path}/${manifestName}`, [formatManifest(manifest)])
   yield* done(calls.syncDirectory(path))
   return bytes
 }
@@ -145,10 +145,10 @@ function* copyFile(calls: FileCalls, from: string, to: string, position: number)
 }
 
 /** Syncs a file and returns its size. With `content`, it creates the file first. */
-function* syncFile(calls: FileCalls, path: string, content: Buffer | null): FileSteps<number> {
+function* syncFile(calls: FileCalls, path: string, content: Iterable<Buffer> | null): FileSteps<number> {
   const file = yield* done(calls.open(path, { create: content !== null }))
   try {
-    if (content !== null) yield* done(calls.append(file, content))
+    for (const chunk of content ?? []) yield* done(calls.append(file, chunk))
     yield* done(calls.sync(file))
     return file.size
   } finally {

@@ -31,6 +31,7 @@ export class NodeFile implements SystemFile, EvictableFile {
   path: string
   size: number
   ringIndex = -1
+  closings = 0
   readonly #table: FileTable
   readonly #flags: number
   readonly #cached = new CachedPages()
@@ -262,6 +263,7 @@ export class NodeFile implements SystemFile, EvictableFile {
     })
     this.#descriptor = NO_DESCRIPTOR
     this.ringIndex = -1
+    this.closings++
     return true
   }
 

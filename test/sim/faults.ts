@@ -77,6 +77,7 @@ export class FaultInjector {
     for (const node of nodes) {
       node.mood.errorOneIn = Infinity
       node.mood.isFull = false
+      node.mood.hasLittleSpace = false
       node.mood.segmentDelayMs = 0
       node.mood.syncMs = [0.05, 1]
       node.restartAt = 0
@@ -132,6 +133,12 @@ export class FaultInjector {
         network.onSending = (connection, bytes) => this.#disturbTransaction(connection, bytes)
         this.#later(() => {
           network.onSending = null
+        })
+        return true
+      case 'little free space':
+        node.mood.hasLittleSpace = true
+        this.#later(() => {
+          node.mood.hasLittleSpace = false
         })
         return true
       case 'slow disk':

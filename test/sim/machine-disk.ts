@@ -242,8 +242,12 @@ class MachineFile implements File {
   }
 
   /** Every other time that the page cache is dropped, the descriptors are closed too. */
+  get closings(): number {
+    return (this.#disk.machine.cache.evictions >> 1) - (this.#evictions >> 1)
+  }
+
   get isEvicted(): boolean {
-    return this.#disk.machine.cache.evictions >> 1 !== this.#evictions >> 1
+    return this.closings > 0
   }
 
   /** Operations that a thread began before the file was closed still end. */

@@ -9,13 +9,15 @@ import { buildFormatOptions } from '#src/metadata/format/node-format.js'
 import type { Logger, LogLevel, Millis } from '#src/runtime/ports.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { Disk } from '#storage/disk.js'
-import { metadataTopic } from '#storage/file-names.js'
+import { logSuffix, metadataTopic } from '#storage/file-names.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import { setAsideName } from '#storage/set-aside/entry.js'
 import { type DiskChange, SimDisk } from '../support/disks/sim-disk.js'
 import type { SeededRandom } from '../support/random.js'
 import { CALM_STORE, type StoreMood } from './bucket.js'
 import { directoryIn, IoChecker } from './checkers/io.js'
 import { Device } from './device.js'
+import { listFiles } from './disk-files.js'
 import { MachineDisk } from './machine-disk.js'
 import { withLookups } from './names.js'
 import { SimStore } from './object-store.js'
@@ -32,6 +34,8 @@ export interface DiskMood {
   /** One in this many I/O operations fails; Infinity for none. */
   errorOneIn: number
   isFull: boolean
+  /** Other programs leave only 1 MB free for a while. Writes still succeed. */
+  hasLittleSpace: boolean
   /** How much longer the sync of a segment takes, ms. The journal stays fast, and fills up. */
   segmentDelayMs: Millis
   /** The next sync by this process of a path with this end fails. */
@@ -45,7 +49,14 @@ const RECENT_MS = 20_000
 
 const ALARMS = ['found damage in a replica', 'found damage in the metadata log']
 
-const MOOD: DiskMood = { syncMs: [0.05, 1], errorOneIn: Infinity, isFull: false, segmentDelayMs: 0, failingSync: null }
+const MOOD: DiskMood = {
+  syncMs: [0.05, 1],
+  errorOneIn: Infinity,
+  isFull: false,
+  hasLittleSpace: false,
+  segmentDelayMs: 0,
+  failingSync: null,
+}
 
 export const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
 
@@ -332,6 +343,15 @@ export class SimNode {
   dropCache(): void {
     this.#world.note(`n${this.id}`, 'the page cache is dropped')
     this.#cache.evict(this.#tellsCached ? 0 : RECENT_MS)
+    if (this.#cache.evictions % 2 === 0 && this.#world.plan.isFlushed && this.state === 'up') this.#failWriteBacks()
+  }
+
+  /** The process has just lost its descriptors (see MachineFile), so it is never told of these failures. */
+  #failWriteBacks(): void {
+    for (const [path] of listFiles(this.disk)) {
+      if (path.endsWith(logSuffix) && !path.includes(setAsideName) && this.disk.failWriteBack(path))
+        this.#world.coverage.count('write-back failed without a descriptor')
+    }
   }
 
   powerOn(): void {
@@ -368,7 +388,10 @@ export class SimNode {
         process.effect()
         this.#maybeFail(what, bytes)
       },
-      beforeRead: path => this.#maybeFail(`read ${path}`, 0),
+      beforeRead: (path, bytes) => {
+        world.journals.read(this, path, bytes)
+        this.#maybeFail(`read ${path}`, 0)
+      },
       waitForDevice: what =>
         new Promise((resolve, reject) => {
           const delayMs = what.endsWith('.log') && !what.includes(metadataTopic) ? this.mood.segmentDelayMs : 0
@@ -390,7 +413,8 @@ export class SimNode {
         world.onDiskChange(this, change)
       },
       wallTime: () => Math.floor(this.clock.wallZero + scheduler.now * this.clock.rate),
-      usedShare: path => (this.isCramped ? 0.999 : path === this.crowdedDirectory ? 0.95 : 0.5),
+      usedShare: path =>
+        this.isCramped || this.mood.hasLittleSpace ? 0.999 : path === this.crowdedDirectory ? 0.95 : 0.5,
     }
   }
 

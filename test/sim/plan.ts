@@ -328,6 +328,8 @@ function drawCluster(seed: number, wanted: Wanted): Plan {
   if (isFlushed && faultsWanted === null) {
     for (const fault of [...AIMED_POWER_FAULTS, 'slow segments'])
       if (third.below(5) > 2) faults.set(fault, 1 + third.below(4))
+    // In a cluster, little space makes nodes give up set-aside records. The runs with damage cover that.
+    if (nodes === 1 && third.below(2) === 0) faults.set('little free space', 1 + third.below(4))
   }
   return {
     nodes,

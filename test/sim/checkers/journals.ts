@@ -1,4 +1,5 @@
 import { folderOf, journalName, logSuffix, nameOf } from '#storage/file-names.js'
+import { entriesOf, scanFrames } from '#storage/journal/frame.js'
 import { type Replay, replayJournal } from '#storage/journal/replay.js'
 import type { DiskChange, SimDisk } from '../../support/disks/sim-disk.js'
 import { contentOf, partitionOf } from '../damage/checker.js'
@@ -9,10 +10,13 @@ import type { World } from '../world.js'
 import { Violation } from './history.js'
 import { METADATA_PARTITION } from './metadata.js'
 
+const BORROWS = 'the journal only borrows space'
 /** A journal with this many parts takes no more entries. */
 const PARTS_MAX = 15
 /** An append of more than this share of a part is synced in its own file. */
 const ENTRY_SHARE_MAX = 1 / 32
+/** A node learns late that its disk is nearly full. It has then begun one frame, and has collected the next. */
+const LATE_FRAMES_MAX = 2
 
 /**
  * After a power failure, some records are only in a journal until their node starts again. The other checkers cannot
@@ -27,6 +31,9 @@ export class JournalChecker {
   readonly #awaited = new Map<number, Set<string>>()
   /** Where the last write to each journal began, by `<node> <path>`. */
   readonly #positions = new Map<string, number>()
+  readonly #sizes = new Map<string, number>()
+  /** How many frames with records have extended each journal since its disk is nearly full, by the same keys. */
+  readonly #lateFrames = new Map<string, number>()
 
   constructor(world: World) {
     this.#world = world
@@ -44,7 +51,8 @@ export class JournalChecker {
     for (const directory of directories) {
       const replay = replayJournal(copy, directory, false)!
       this.#expectPlaced(node, replay)
-      for (const path of replay.files) {
+      this.#expectNoSpaceNeeded(node, copy, directory)
+      for (const { path } of replay.written) {
         if (path.endsWith(logSuffix) && !copy.readFile(path).equals(contentOf(node, { path }))) awaited.add(path)
       }
     }
@@ -62,6 +70,20 @@ export class JournalChecker {
     }
   }
 
+  /** A replay that finds all bytes in their files, as after a kill, must work on a full disk. */
+  #expectNoSpaceNeeded({ id }: SimNode, replayed: SimDisk, directory: string): void {
+    const before = replayed.trace.length
+    replayJournal(replayed, directory, false)
+    const growth = replayed.trace.slice(before).find(line => line.startsWith('create'))
+    if (growth !== undefined) this.#world.fail(new Violation(`${BORROWS}: the replay of node ${id} must ${growth}`))
+  }
+
+  /** A frame is the largest piece that a replay must hold, and a frame fits into a part. */
+  read({ id }: SimNode, path: string, bytes: number): void {
+    if (nameOf(path) !== journalName || bytes <= (this.#world.plan.journalPartBytes ?? Infinity)) return
+    this.#world.fail(new Violation(`a replay is a stream: node ${id} reads ${bytes} bytes of its journal at once`))
+  }
+
   /** Whether the files of a node lack records that the other checkers already count. */
   awaitsReplay(nodeId: number): boolean {
     return (this.#awaited.get(nodeId)?.size ?? 0) > 0
@@ -75,9 +97,26 @@ export class JournalChecker {
   changed(node: SimNode, change: DiskChange): void {
     const isJournal = nameOf(change.path) === journalName
     if (change.kind === 'write') this.#countWrite(node, change, isJournal)
+    if (change.kind === 'write' && isJournal) this.#expectRoom(node, change)
     if (!isJournal || (change.kind !== 'remove' && change.kind !== 'rename')) return
     this.#positions.delete(`${node.id} ${change.path}`)
+    if (node.mood.hasLittleSpace && node.state === 'up')
+      this.#world.coverage.count('journal: removed for lack of space')
     this.#expectReplayed(node, folderOf(change.path))
+  }
+
+  #expectRoom(node: SimNode, { path, bytes, position }: Extract<DiskChange, { kind: 'write' }>): void {
+    const key = `${node.id} ${path}`
+    const sizeBefore = position === 0 ? 0 : (this.#sizes.get(key) ?? 0)
+    this.#sizes.set(key, node.disk.fileSize(path))
+    if (!node.isCramped && !node.mood.hasLittleSpace) return void this.#lateFrames.delete(key)
+    if (position + bytes.length <= sizeBefore) return
+    const read = (at: number, length: number) => bytes.subarray(at, at + length)
+    if (![...entriesOf(read, scanFrames(read)[0]!)].some(({ length }) => length > 0)) return
+    const frames = (this.#lateFrames.get(key) ?? 0) + 1
+    this.#lateFrames.set(key, frames)
+    if (frames > LATE_FRAMES_MAX)
+      this.#world.fail(new Violation(`${BORROWS}: the journal of node ${node.id} grows on a nearly full disk`))
   }
 
   #expectReplayed(node: SimNode, directory: string): void {

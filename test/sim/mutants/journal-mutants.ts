@@ -1,6 +1,7 @@
 import type { Mutant } from './mutants.js'
 
 const STORED = 'acknowledged means stored'
+const BORROWS = 'the journal only borrows space'
 const PLAIN = ['--transactions', 'no', '--dirs', '1']
 const POWER = { nodes: 1, sync: true, focus: ['--faults', 'power,slow disk', ...PLAIN] }
 
@@ -36,8 +37,8 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     name: 'journal: is removed before the replayed segments are synced',
     seed: 14,
     file: 'storage/directory/finish-replay.js',
-    find: 'file.syncNow();',
-    put: '',
+    find: 'for (const range of replay.written)',
+    put: 'for (const range of [])',
     focus: ['--faults', 'power during recovery', ...PLAIN],
   },
   {
@@ -49,6 +50,52 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     sync: true,
     focus: ['--faults', 'power after a truncation,isolate', ...PLAIN],
     breaks: 'a replay places every entry',
+  },
+  {
+    name: 'journal: trusts a sync through a new descriptor',
+    file: 'storage/segment/segment.js',
+    find: 'return this.#needsCertainSyncs ?',
+    put: 'return false ?',
+    nodes: 1,
+    sync: true,
+    io: 'adaptive',
+    focus: ['--faults', 'cold cache,power', ...PLAIN],
+    breaks: STORED,
+  },
+  {
+    ...POWER,
+    name: 'journal: is read in one piece',
+    file: 'storage/journal/replay.js',
+    find: 'const frames = scanFrames(journal.read);',
+    put: 'const all = disk.readFile(path); const frames = scanFrames((at, length) => all.subarray(at, at + length));',
+    breaks: 'a replay is a stream',
+  },
+  {
+    ...POWER,
+    name: 'journal: grows on a nearly full disk',
+    file: 'storage/journal/journal.js',
+    find: 'this.#roomBytes = roomBytes;',
+    put: '',
+    focus: ['--faults', 'little free space,kill', ...PLAIN],
+    breaks: BORROWS,
+  },
+  {
+    ...POWER,
+    name: 'journal: needs a new file for its replay',
+    file: 'storage/journal/replay.js',
+    find: 'if (foundId === null)',
+    put: 'if (isFromStart || foundId === null)',
+    breaks: BORROWS,
+  },
+  {
+    name: 'journal: keeps the entries of a deleted log',
+    file: 'storage/log/log-journal.js',
+    find: 'this.end();',
+    put: '',
+    nodes: 3,
+    sync: true,
+    focus: ['--faults', 'kill', '--transactions', 'no', '--dirs', '2'],
+    breaks: 'the end of a log releases its entries',
   },
   {
     ...POWER,

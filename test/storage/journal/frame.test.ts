@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BLOCK_BYTES, entriesOf, FrameBuilder, judgeFrames, scanFrames } from '#storage/journal/frame.js'
+import {
+  BLOCK_BYTES,
+  entriesOf,
+  FrameBuilder,
+  judgeFrames,
+  type ReadBytes,
+  scanFrames,
+} from '#storage/journal/frame.js'
 import { SeededRandom } from '../../support/random.js'
 
 function frame(sequence: number, firstNeeded: number, bytes = Buffer.from('bytes'), salt = 'salt'): Buffer {
@@ -10,8 +17,16 @@ function frame(sequence: number, firstNeeded: number, bytes = Buffer.from('bytes
   return builder.finish({ sequence, firstNeeded, salt })
 }
 
+function readerOf(content: Buffer): ReadBytes {
+  return (at, length) => content.subarray(at, at + length)
+}
+
+function scan(content: Buffer) {
+  return scanFrames(readerOf(content))
+}
+
 function verdictOf(...blocks: Buffer[]) {
-  const { needed, isDamaged } = judgeFrames(scanFrames(Buffer.concat(blocks)))
+  const { needed, isDamaged } = judgeFrames(scan(Buffer.concat(blocks)))
   return { needed: needed.map(({ sequence }) => sequence), isDamaged }
 }
 
@@ -22,7 +37,13 @@ test('a frame fills whole blocks, and returns its entries', () => {
   const bytes = Buffer.alloc(40_000, 7)
   const written = frame(3, 2, bytes)
   assert.equal(written.length, 10 * BLOCK_BYTES)
-  assert.deepEqual([...entriesOf(scanFrames(written)[0]!)], [{ key: 'key', position: 3, bytes }])
+  const entries = [...entriesOf(readerOf(written), scan(written)[0]!)]
+  const found = entries.map(({ key, position, at, length }) => ({
+    key,
+    position,
+    bytes: written.subarray(at, at + length),
+  }))
+  assert.deepEqual(found, [{ key: 'key', position: 3, bytes }])
 })
 
 test('an empty journal, and one with only its header, need nothing', () => {
@@ -52,11 +73,11 @@ test('random damage never yields a frame that was not written', () => {
   const seed = Number(process.env.SEED ?? 1)
   const random = new SeededRandom(seed)
   const content = Buffer.concat([header, frame(1, 1), frame(2, 1)])
-  const written = scanFrames(content)
+  const written = scan(content)
   for (let round = 0; round < 2000; round++) {
     const damaged = Buffer.from(content)
     damaged[random.below(3) * BLOCK_BYTES + random.below(58)]! ^= 1 + random.below(255)
-    const found = scanFrames(damaged.subarray(0, content.length - random.below(2) * random.below(content.length)))
+    const found = scan(damaged.subarray(0, content.length - random.below(2) * random.below(content.length)))
     assert.ok(found.length < 3, `seed ${seed}`)
     for (const one of found) assert.deepEqual(one, written[one.sequence], `seed ${seed}`)
   }

@@ -4,15 +4,11 @@ import { setImmediate as settle } from 'node:timers/promises'
 import type { File } from '#storage/disk.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { put, rig, startMs, values } from '../support.js'
-import { acknowledge, JOURNAL, journalRig, PART_BYTES, segmentPath } from './support.js'
+import { put, startMs, values } from '../support.js'
+import { acknowledge, JOURNAL, journalRig, PART_BYTES, range, segmentPath } from './support.js'
 
 function syncsSince(disk: SimDisk, start: number): string[] {
   return disk.trace.slice(start).filter(line => line.startsWith('sync'))
-}
-
-function range(count: number): number[] {
-  return Array.from({ length: count }, (_, index) => index)
 }
 
 for (const mode of ['inline', 'adaptive'] as const) {
@@ -108,16 +104,6 @@ test('the journal stops growing while a log cannot sync, and appends then sync t
   assert.deepEqual(values(journalRig(disk.crashed(1)).log(1)), ['pins the first part'])
 })
 
-test('the journal takes at most a sixteenth of a small volume', t => {
-  const entryBytesMax = (totalBytes: number): number => {
-    const disk = new SimDisk()
-    t.mock.method(disk, 'space', () => ({ totalBytes, usableBytes: totalBytes }))
-    return rig({}, disk).log.state.environment.journal.entryBytesMax
-  }
-  const partKiB = [2 ** 40, 2 ** 31, 2 ** 31 - 1, 2 ** 26, 2 ** 20, 0].map(bytes => (32 * entryBytesMax(bytes)) / 1024)
-  assert.deepEqual(partKiB, [8192, 8192, 4096, 256, 64, 8192])
-})
-
 test('tidying syncs the logs, and removes the journal once it is idle', async () => {
   const { disk, directory, log } = journalRig()
   await acknowledge(log(), 'a')
@@ -151,6 +137,26 @@ test('a deleted log does not keep the journal alive', async () => {
   for (const _ of range(2)) await settle().then(() => directory.tidyJournal())
   await settle()
   assert.equal(disk.exists(JOURNAL), false)
+})
+
+for (const end of ['deleteLog', 'markStray'] as const)
+  test(`an emptied log does not keep the journal alive after ${end}`, async () => {
+    const { disk, directory, log } = journalRig()
+    const events = log()
+    await acknowledge(events, 'a')
+    events.advanceStart(1)
+    events.deleteOldSegments(startMs, 1)
+    directory[end](events, startMs)
+    for (const _ of range(2)) await settle().then(() => directory.tidyJournal())
+    await settle()
+    assert.equal(disk.exists(JOURNAL), false)
+  })
+
+test('the journal asserts that no closed log keeps its entries', async () => {
+  const { directory, log } = journalRig()
+  await acknowledge(log(), 'a')
+  log().release()
+  assert.throws(() => directory.tidyJournal(), /the end of a log releases its entries: events-0/)
 })
 
 test('a clean stop removes the journal for good', async () => {

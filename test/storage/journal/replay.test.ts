@@ -1,15 +1,16 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { setImmediate as settle } from 'node:timers/promises'
 import { stamp } from '#protocol/records/batch.js'
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
-import type { SimDisk } from '../../support/disks/sim-disk.js'
+import type { SetAsideEntry } from '#storage/set-aside/entry.js'
+import { SimDisk } from '../../support/disks/sim-disk.js'
 import { open } from '../integrity/support.js'
-import { batchOf, startMs, values } from '../support.js'
-import { acknowledge, JOURNAL, type JournalRig, journalRig, segmentPath } from './support.js'
+import { batchOf, configOf, load, put, startMs, values } from '../support.js'
+import { acknowledge, JOURNAL, type JournalRig, journalRig, range, segmentPath } from './support.js'
 
 const BATCH_BYTES = batchOf({ values: ['a'] }).length
 
@@ -152,6 +153,73 @@ test('a replay on a full disk names the journal, and succeeds when there is spac
   disk.failAt(1, 'ENOSPC')
   assert.throws(() => directory.replayJournal(), /\/data: writing the records of the file `journal` .*ENOSPC/)
   assert.deepEqual(outcomeOf(journalRig(disk.killed())), RESTORED)
+})
+
+/** Kills a process whose journal has 5 MB of one log, and loses them from the segment. */
+async function afterLargeCrash(): Promise<{ disk: SimDisk; segment: Buffer }> {
+  const disk = Object.assign(new SimDisk(), { space: () => ({ totalBytes: 2 ** 40, usableBytes: 2 ** 40 }) })
+  const { log } = journalRig(disk, 'inline', { segmentBytes: 2 ** 30 }, 2 ** 23)
+  for (const index of range(100)) await acknowledge(log(), String(index).padEnd(50_000, '-'))
+  await settle()
+  const next = disk.killed()
+  const segment = next.readFile(segmentPath())
+  next.corrupt(segmentPath(), Buffer.alloc(0))
+  return { disk: next, segment }
+}
+
+/** Returns the size of the largest buffer that is allocated during `run`. */
+function largestBuffer(t: TestContext, run: () => void): number {
+  const spies = (['alloc', 'allocUnsafe', 'allocUnsafeSlow', 'concat', 'from'] as const).map(name =>
+    t.mock.method(Buffer, name),
+  )
+  run()
+  const sizes = spies.flatMap(({ mock }) => mock.calls.map(({ result }) => (result as Buffer).length))
+  for (const { mock } of spies) mock.restore()
+  return Math.max(...sizes)
+}
+
+test('a replay holds only a piece of a large journal at a time', async t => {
+  const { disk, segment } = await afterLargeCrash()
+  // With its bytes in place, the simulated file need not grow, which would allocate a buffer.
+  disk.corrupt(segmentPath(), Buffer.alloc(segment.length))
+  const directory = openLogDirectory({ disk, path: '/data' })
+  const bytes = largestBuffer(t, () => directory.replayJournal())
+  assert.ok(bytes < segment.length / 2, `${bytes} bytes`)
+  assert.ok(disk.readFile(segmentPath()).equals(segment))
+})
+
+test('a replay overwrites garbage with more entries than it reads at once', async () => {
+  const { disk, segment } = await afterLargeCrash()
+  disk.corrupt(segmentPath(), Buffer.alloc(segment.length, 0xa5))
+  assert.deepEqual(journalRig(disk).notes, [])
+  assert.ok(disk.crashed(1).readFile(segmentPath()).equals(segment))
+})
+
+test('a replay sets aside more entries than it reads at once', async () => {
+  const { disk, segment } = await afterLargeCrash()
+  disk.removeDirectory('/data/events-0')
+  const [{ path, startOffset, endOffset }] = journalRig(disk).directory.setAside.entries as [SetAsideEntry]
+  assert.deepEqual({ startOffset, endOffset }, { startOffset: 0, endOffset: 100 })
+  assert.ok(disk.readFile(`${path}/00000000000000000000.log`).equals(segment))
+})
+
+test('a start keeps the journal if the disk has lost the replayed records before their sync', async () => {
+  const disk = await afterCrash()
+  const directory = openLogDirectory({ disk, path: '/data' })
+  directory.replayJournal()
+  assert.equal(disk.failWriteBack(segmentPath(0), true), true)
+  assert.throws(() => load(directory, configOf({})), /the disk has lost what was written/)
+  assert.deepEqual(outcomeOf(journalRig(disk.killed())), RESTORED)
+})
+
+test('a batch that was damaged before it reached the journal does not prevent the start', async () => {
+  const { disk, log } = journalRig()
+  await acknowledge(log(), 'a')
+  put(log(), ['b'])
+  put(log(), ['c'])
+  log().state.active.file.writeAt(3 * BATCH_BYTES - 2, Buffer.from('X'))
+  await log().makeDurable()
+  assert.deepEqual(values(journalRig(disk.killed()).log()), ['a', 'b'])
 })
 
 test('the only replica reports committed records that it lacks because the journal was removed', async () => {

@@ -22,12 +22,13 @@ export function journalRig(
   disk = new SimDisk(),
   mode: IoMode = 'inline',
   changes: Partial<LogConfig> = {},
+  partBytes = PART_BYTES,
 ): JournalRig {
   const directory = openLogDirectory({
     disk,
     path: '/data',
     io: { mode, now: () => 0, wallTime: () => startMs },
-    journal: { partBytes: PART_BYTES, newSalt: () => 'a-salt-of-the-tests' },
+    journal: { partBytes, newSalt: () => 'a-salt-of-the-tests' },
   })
   const config = configOf({ flushMessages: 1, ...changes })
   const { notes } = load(directory, config)
@@ -41,6 +42,10 @@ export async function acknowledge(log: PartitionLog, ...values: string[]): Promi
     put(log, [value])
     await log.makeDurable()
   }
+}
+
+export function range(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => index)
 }
 
 export function segmentPath(partition = 0, baseOffset = 0): string {

@@ -18,6 +18,7 @@ interface WriteOperation {
   readonly kind: 'write'
   readonly position: number
   readonly bytes: Buffer
+  readonly isOverwrite?: boolean
 }
 
 /** A write whose bytes never reach the device. It still makes the file as long as `size`. */
@@ -46,7 +47,7 @@ export interface CrashLosses {
 /** An operation on a disk, for observers. */
 export type DiskChange =
   | { readonly kind: 'create'; readonly path: string }
-  | (WriteOperation & { readonly path: string; readonly isOverwrite?: boolean })
+  | (WriteOperation & { readonly path: string })
   | { readonly kind: 'truncate'; readonly path: string; readonly size: number }
   | { readonly kind: 'rename'; readonly path: string; readonly to: string }
   | { readonly kind: 'remove'; readonly path: string }
@@ -62,7 +63,7 @@ export interface DiskMachine {
    */
   beforeIo(what: string, bytes: number): void
   /** Called before an operation that reads. */
-  beforeRead(path: string): void
+  beforeRead(path: string, bytes: number): void
   /** Resolves when the device has written everything. Rejects with an error of the device. */
   waitForDevice(what: string): Promise<void>
   /** The same for synchronous calls. */
@@ -92,6 +93,7 @@ interface FileNode {
   modifiedMs: number
   /** Counts how often `corrupt` has changed the file's size behind the back of the process. */
   resizes: number
+  closings: number
 }
 
 interface FolderNode {
@@ -116,6 +118,7 @@ function newFile(): FileNode {
     done: 0,
     modifiedMs: 0,
     resizes: 0,
+    closings: 0,
   }
 }
 
@@ -231,6 +234,25 @@ export class SimDisk implements Disk {
     ]
   }
 
+  /**
+   * Fails the write-back of a file's unsynced appends while no descriptor is open, so that no later sync reports it.
+   * With `dropsPages`, the bytes also leave the page cache. Returns false if the file has no such appends, or if it is
+   * being rewritten, which keeps a descriptor open.
+   */
+  failWriteBack(path: string, dropsPages = false): boolean {
+    const node = this.#find(path) as FileNode
+    const writes = node.pending.filter(operation => operation.kind === 'write')
+    if (writes.length === 0 || writes.some(({ isOverwrite }) => isOverwrite)) return false
+    this.#failSync(node, path, Infinity, node.size)
+    if (dropsPages) node.content = replayed(copyContent(node.durable), node.pending).buffer
+    return true
+  }
+
+  /** Closes the descriptors of a file beneath its handles, as a node does that is short of descriptors. */
+  closeDescriptors(path: string): void {
+    ;(this.#find(path) as FileNode).closings++
+  }
+
   /** Whether the path leads to a file, and would lead to that same file after a power failure. */
   isNameDurable(path: string): boolean {
     if (!this.exists(path)) return false
@@ -325,7 +347,7 @@ export class SimDisk implements Disk {
     const node = this.#find(path)
     if (this.#isDead) throw failure('EIO', path)
     if (node?.kind !== 'file') throw failure('ENOENT', path)
-    this.#beforeRead(path)
+    this.#beforeRead(path, node.size)
     return Buffer.from(node.content.subarray(0, node.size))
   }
 
@@ -501,7 +523,7 @@ export class SimDisk implements Disk {
     }
     if (done > 0) {
       const isOverwrite = position < node.size
-      apply(node, { kind: 'write', position, bytes: bytes.subarray(0, done) }, this.nowMs)
+      apply(node, { kind: 'write', position, bytes: bytes.subarray(0, done), isOverwrite }, this.nowMs)
       // Observers do not see a part that is truncated at once.
       if (error === null) this.machine?.changed({ kind: 'write', path, position, bytes, isOverwrite })
     }
@@ -519,13 +541,13 @@ export class SimDisk implements Disk {
     apply(node, { kind: 'truncate', size }, this.nowMs)
   }
 
-  readNode(path: string): void {
+  readNode(path: string, bytes = 0): void {
     if (this.#isDead) throw failure('EIO', path)
-    this.#beforeRead(path)
+    this.#beforeRead(path, bytes)
   }
 
-  #beforeRead(path: string): void {
-    if (!this.#isLookedAt) this.machine?.beforeRead(path)
+  #beforeRead(path: string, bytes: number): void {
+    if (!this.#isLookedAt) this.machine?.beforeRead(path, bytes)
   }
 
   syncNodeNow(node: FileNode, path: string): void {
@@ -607,8 +629,12 @@ class SimFile implements File {
     return this.#resizes === this.#node.resizes ? this.#node.size : this.#knownSize
   }
 
+  get closings(): number {
+    return this.#node.closings
+  }
+
   readInto(target: Uint8Array, offset: number, length: number, position: number): number {
-    this.#disk.readNode(this.path)
+    this.#disk.readNode(this.path, length)
     const end = Math.min(position + length, this.#node.size, this.size)
     if (end <= position) return 0
     target.set(this.#node.content.subarray(position, end), offset)
