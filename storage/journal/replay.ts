@@ -115,7 +115,7 @@ function replaySegment(
   try {
     const missing: Missing[] = []
     // Only the last consecutive runs need a sync. The entries have a gap only where the segment was synced.
-    let last: Written | null = null
+    let last = null as Written | null
     for (const run of runs) {
       const { position, end } = run
       const bytes = journal.readRun(run)

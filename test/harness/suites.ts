@@ -249,7 +249,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     },
     power: {
       question: 'Does a power failure of any or all nodes lose no acknowledged record, offset or transaction?',
-      short: ['--only one,three,failed-sync --cuts 6 --seed $SEED'],
+      short: ['--only one,three,failed-sync,closed-file,full-disk --cuts 6 --seed $SEED'],
       long: ['--cuts 100 --seed $SEED', '--only one,three --cuts 24 --seed $SEED --on-disk'],
       budget: 120,
       load: 'cpu',

@@ -282,9 +282,16 @@ async function endNode(
   }
   logger.debug({}, `${reason}: stopping`)
   void stopRequests.second.then(() => process.exit(FAILED))
+  const online = node.broker.parts?.directories.all.filter(({ offline }) => offline === null) ?? []
   await node.stop()
-  logger.info({}, `${reason}: stopped`)
-  return 0
+  const failed = online.find(({ offline }) => offline !== null)
+  if (failed === undefined) {
+    logger.info({}, `${reason}: stopped`)
+    return 0
+  }
+  const remedy = 'Its journal may have acknowledged records, so repair the disk and start this node again'
+  logger.fatal({}, `${reason}: the stop was not clean, because ${failed.path} has failed. ${remedy}`)
+  return FAILED
 }
 
 function processPorts({ logger, loggers }: Logging, hostname: string): BrokerPorts {

@@ -15,6 +15,7 @@ import { commitOffsets, expectOffsets, fillWithOffsets, startSteadyClient } from
 import { compactLargeBatches } from './compaction.js'
 import { createMemoryGroup, type MemoryGroup } from './memory-group.js'
 import { checkManyProducers } from './producers.js'
+import { checkReplay } from './replay.js'
 import { checkHugeBatches, checkLargeRequests } from './requests.js'
 
 const MB = 1048576
@@ -33,6 +34,7 @@ Then fills the heap of another node with offsets. Needs root.`,
     defaults: 'the checks above',
     requests: 'requests of up to 90 MB to two nodes with 256 MiB',
     batches: 'batches of up to 90 MB on two nodes with 384 MiB',
+    replay: 'the replay of a full journal on a node with 256 MiB',
     producers: 'short-lived producers on two nodes with 512 MiB',
   },
   flags: {
@@ -43,6 +45,7 @@ Then fills the heap of another node with offsets. Needs root.`,
     if (parts.includes('requests')) await part(context, 'requests', checkLargeRequests)
     if (parts.includes('batches')) await part(context, 'batches', checkHugeBatches)
     if (parts.includes('producers')) await part(context, 'producers', checkManyProducers)
+    if (parts.includes('replay')) await part(context, 'replay', checkReplay)
     if (!parts.includes('defaults')) return
     const client = await kafkajsPackages()
     copyClient('kafkajs', client)

@@ -9,7 +9,8 @@ import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
 import { confluentPython } from '../suites/confluent.js'
 import { LARGE_BYTES } from './activities.js'
 import { type Life, runLife } from './cuts.js'
-import { surviveFailedSync } from './failed-sync.js'
+import { surviveClosedFile, surviveFailedSync } from './failed-sync.js'
+import { leaveSpace, replayWithoutSpace } from './full-disk.js'
 import { checkOtherProgram } from './other-programs.js'
 import { writeSample } from './sample.js'
 import { type FileSystem, installFileSystems, whyNoVolumes } from './volume.js'
@@ -28,6 +29,8 @@ root.`,
     one: 'one node loses its power under load, also while it recovers',
     three: 'all of three nodes lose their power, or one of them',
     'failed-sync': 'a sync fails on a thin volume, the node restarts without a reboot, and then the power fails',
+    'closed-file': 'the write-back of a segment fails after the node has closed it for lack of descriptors',
+    'full-disk': 'the disk is nearly full while the node runs, and full when it starts after a kill',
     earlier: `${EARLIER} opens the directory after a clean stop, and after a power failure`,
     kafka: 'Apache Kafka does the same',
   },
@@ -73,6 +76,14 @@ root.`,
       : []) {
       const name = `a failed sync of ${size} batches loses no acknowledged record`
       await part(context, '', own => check(own, name, () => surviveFailedSync(own, bytes, setting)))
+    }
+    for (const dropsPages of parts.includes('closed-file') ? [false, true] : []) {
+      const name = `a failed write-back of a closed file loses nothing if its pages ${dropsPages ? 'are dropped' : 'stay'}`
+      await part(context, '', own => check(own, name, () => surviveClosedFile(own, dropsPages, setting)))
+    }
+    if (parts.includes('full-disk')) {
+      await part(context, '', own => check(own, 'the journal leaves the space to records', () => leaveSpace(own, setting)))
+      await part(context, '', own => check(own, 'a full disk is replayed', () => replayWithoutSpace(own, setting)))
     }
     if (parts.includes('earlier')) {
       await checkOtherProgram(
