@@ -35,7 +35,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: is removed before the replayed segments are synced',
-    seed: 14,
+    seed: 23,
     file: 'storage/directory/finish-replay.js',
     find: 'for (const range of replay.written)',
     put: 'for (const range of [])',
@@ -53,6 +53,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'journal: trusts a sync through a new descriptor',
+    seed: 4,
     file: 'storage/segment/segment.js',
     find: 'return this.#needsCertainSyncs ?',
     put: 'return false ?',
@@ -73,6 +74,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: grows on a nearly full disk',
+    seed: 9,
     file: 'storage/journal/journal.js',
     find: 'this.#roomBytes = roomBytes;',
     put: '',
@@ -82,6 +84,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: needs a new file for its replay',
+    seed: 3,
     file: 'storage/journal/replay.js',
     find: 'if (foundId === null)',
     put: 'if (isFromStart || foundId === null)',
@@ -89,6 +92,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'journal: keeps the entries of a deleted log',
+    seed: 2,
     file: 'storage/log/log-journal.js',
     find: 'this.end();',
     put: '',
