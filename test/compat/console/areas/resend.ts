@@ -129,14 +129,14 @@ export async function checks({ check, defer }: ConsoleSuite): Promise<void> {
     assert.equal((await send(tab, 'spelled')).value, `${prefix}{"name": "caf\\u00e9\\/",\r\n"n": 2}`)
   })
 
-  await check('an edit keeps Protobuf of another library, and warns that it may not', async tab => {
+  await check('an edit warns that Protobuf of another library is encoded again', async tab => {
     const prefix = await prefixOf('foreign', 'PROTOBUF', 'syntax = "proto3"; message M { int32 n = 1; int32 z = 2; }')
     // This payload has no message indexes, and has a field with its default value.
     await openEditor(tab, 'foreign', { value: `${prefix}\x08\x05\x10\0` })
     await pasteChanged(tab, 'Value', text => text.replace('5', '6'))
     await tab.see('Other bytes of the value may change')
     await tab.audit('resend-foreign')
-    assert.equal((await send(tab, 'foreign')).value, `${prefix}\x08\x06\x10\0`)
+    assert.equal((await send(tab, 'foreign')).value, `${prefix}\x08\x06`)
   })
 
   await check('Enter goes to the next field, and neither sends nor adds a line to the key', async tab => {

@@ -7,14 +7,14 @@ import { ID_HEADERS, prefixBytesOf, readSchemaId } from '../../../../serde/frami
 import { bufferOf } from '../../../../serde/plain.js'
 import { type RecordCodec, toInput } from '../../../../serde/record-codec.js'
 import type { RecordBytes } from '../../../../serde/types.js'
-import { exactBytes, exactText, mergeBytes } from './stored-form.js'
+import { exactBytes, exactText } from './stored-form.js'
 import type { Content, ContentInput, EditableContent, EditedInput, Part, ProduceRequest } from './types.js'
 
 const PARTS = ['key', 'value'] as const
 const NOTHING: RecordBytes = { key: null, value: null, headers: [] }
 const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
 
-/** Encodes the key, value and headers of `request`. What the user has not changed keeps the bytes of `source`. */
+/** Encodes the key, value and headers of `request`. A part that the user has not changed keeps the bytes of `source`. */
 export async function editedRecord(request: ProduceRequest, codec: RecordCodec, source = NOTHING) {
   const record = await encodeRecord(request, codec, source)
   for (const part of PARTS) {
@@ -46,8 +46,9 @@ export function withExactText(content: Content, bytes: Uint8Array): EditableCont
 }
 
 /**
- * Rewrites a key or value that was encoded with a schema in the way in which `source` is written. Returns undefined
- * unless the result means exactly the same.
+ * Restores two things that a schema's encoder leaves out: the spelling of JSON, and the lack of Protobuf's message
+ * indexes, on which the readers of @kafkajs/confluent-schema-registry rely. Returns undefined unless the result means
+ * exactly the same.
  */
 async function inStoredForm(
   record: RecordBytes,
@@ -64,19 +65,23 @@ async function inStoredForm(
   const [original, wanted, encoded] = [await decode(source), await decode(record), record[part]!]
   if (original === undefined || wanted?.format !== original.format) return undefined
 
-  let guesses: Iterable<Buffer> = []
-  if (wanted.format !== 'JSON') {
-    const base = await encodeAgain(original, source, part, codec)
-    if (base?.equals(source[part]!) === false) guesses = mergeBytes(base, source[part]!, encoded)
-  } else if (input.isExact) {
-    guesses = [Buffer.concat([encoded.subarray(0, prefixLength(record, part)), Buffer.from(input.text)])]
-  }
+  const start = prefixLength(record, part)
+  let payload: Uint8Array | undefined
+  if (wanted.format === 'JSON' && input.isExact) payload = Buffer.from(input.text)
+  else if (start > 0 && lacksIndexes(source, part, original, codec))
+    payload = encoded.subarray(start + codec.writerOf(record, part)!.indexesOf!(wanted.message).length)
+  if (payload === undefined) return undefined
 
-  for (const bytes of guesses) {
-    const result = await decode({ ...record, [part]: bytes })
-    if ((['text', 'schemaId', 'message'] as const).every(name => result?.[name] === wanted[name])) return bytes
-  }
-  return undefined
+  const bytes = Buffer.concat([encoded.subarray(0, start), payload])
+  const result = await decode({ ...record, [part]: bytes })
+  return (['text', 'schemaId', 'message'] as const).every(name => result?.[name] === wanted[name]) ? bytes : undefined
+}
+
+/** Whether the fields of a Protobuf message follow its schema id directly. A field's tag is at least 8. */
+function lacksIndexes(record: RecordBytes, part: Part, { message }: Content, codec: RecordCodec): boolean {
+  const [start, indexes] = [prefixLength(record, part), codec.writerOf(record, part)?.indexesOf?.(message)]
+  const first = record[part]![start] ?? Infinity
+  return start > 0 && indexes !== undefined && first >= 8 && first !== indexes[0]
 }
 
 /** Encodes the decoded key or value of a record, as an edit without changes would. Undefined if that is refused. */

@@ -18,14 +18,14 @@ const TIME_TYPES = [
   ...['millis', 'micros', 'nanos'].flatMap(unit => [`timestamp-${unit}`, `local-timestamp-${unit}`]),
 ]
 
-function varint(value: bigint | number): Buffer {
+export function varint(value: bigint | number): Buffer {
   const bytes: number[] = []
   let rest = value < 0 ? -2n * BigInt(value) - 1n : 2n * BigInt(value)
   for (; rest > 127n; rest >>= 7n) bytes.push(Number(rest & 127n) | 128)
   return Buffer.from([...bytes, Number(rest)])
 }
 
-const sized = (bytes: Buffer) => Buffer.concat([varint(bytes.length), bytes])
+export const sized = (bytes: Buffer) => Buffer.concat([varint(bytes.length), bytes])
 
 function signedBytes(value: bigint, size?: number): Buffer {
   let length = size ?? 1
@@ -35,10 +35,13 @@ function signedBytes(value: bigint, size?: number): Buffer {
 
 export class RandomTypes {
   readonly #random: SeededRandom
+  readonly #hasSizedBlocks: boolean
   #named = 0
 
-  constructor(random: SeededRandom) {
+  /** With `hasSizedBlocks`, each block of an array or map has a negative count and its size, as from hamba/avro. */
+  constructor(random: SeededRandom, { hasSizedBlocks = false } = {}) {
     this.#random = random
+    this.#hasSizedBlocks = hasSizedBlocks
   }
 
   /** A record, because a schema that is only "bytes" has another encoding. */
@@ -84,7 +87,10 @@ export class RandomTypes {
     const payload = (depth: number) => {
       const keys = [...new Set(times(this.#random.below(3), () => this.#random.pick(TEXTS)))]
       const items = keys.flatMap(key => [...(isMap ? [sized(Buffer.from(key))] : []), element.payload(depth + 1)])
-      return Buffer.concat([...(keys.length > 0 ? [varint(keys.length)] : []), ...items, varint(0)])
+      if (keys.length === 0) return varint(0)
+      const block = Buffer.concat(items)
+      const parts = this.#hasSizedBlocks ? [varint(-keys.length), sized(block)] : [varint(keys.length), block]
+      return Buffer.concat([...parts, varint(0)])
     }
     const schema = isMap ? { type: 'map', values: element.schema } : { type: 'array', items: element.schema }
     return { schema, name: schema.type, payload }

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import avsc from 'avsc'
 import { registryClient } from '../../../../../compat/console/registry-client.js'
+import { randomFor } from '../../../../../support/random.js'
 import { startBrokerFor } from '../../../../../support/system/started-nodes.js'
+import { RandomTypes, sized, varint } from '../../../../serde/formats/avro/random-values.js'
+import { record } from '../../../../serde/formats/examples.js'
 import { callsTo } from './console-calls.js'
 
 const kafka = await startBrokerFor({ after }, { console: true, registry: true, topics: ['pay'] })
@@ -26,6 +30,40 @@ async function resent(value: string, header: string | null, changes: object): Pr
   const { offset } = await ok('POST /messages?topic=pay', { source, ...changes })
   const stored = await ok(`GET /message?topic=pay&partition=0&offset=${offset}&valueAs=hex`)
   return [stored.value?.text, ...stored.headers.map(({ value }: { value: { text: string } }) => value.text)]
+}
+
+const prefixOf = (schemaId: number) => schemaId.toString(16).padStart(10, '0')
+
+async function registerAvro(name: string, schema: unknown): Promise<number> {
+  return (await registry(`/subjects/${name}-value/versions`, { schema: JSON.stringify(schema) })).id
+}
+
+async function detailsOf(value: string) {
+  const { offset } = await ok('POST /messages?topic=pay', { value: hex(value) })
+  return ok(`GET /message?topic=pay&partition=0&offset=${offset}`)
+}
+
+/** avsc refuses a long that a number cannot hold, unless it gets another type for longs. */
+const EXACT_LONG = avsc.types.LongType.__with({
+  fromBuffer: (bytes: Buffer) => (bytes.readInt32LE(4) === 0 ? bytes.readUInt32LE() : bytes.readBigInt64LE()),
+  toBuffer: assert.fail,
+  fromJSON: BigInt,
+  toJSON: Number,
+  isValid: () => true,
+  compare: () => 0,
+})
+
+/** Reads a framed value with avsc, which uses the size of a block to skip a field that `reader` lacks. */
+function readWith(reader: unknown, writer: unknown, framed: string) {
+  const typeOf = (schema: unknown) =>
+    avsc.Type.forSchema(JSON.parse(JSON.stringify(schema).replaceAll('__proto__', 'proto')), {
+      wrapUnions: true,
+      typeHook: (one: unknown) =>
+        one === 'long' || (one as { type?: unknown }).type === 'long' ? EXACT_LONG : undefined,
+    })
+  const type = typeOf(reader)
+  const resolver = reader === writer ? undefined : type.createResolver(typeOf(writer))
+  return structuredClone(type.fromBuffer(Buffer.from(framed, 'hex').subarray(5), resolver))
 }
 
 test('an edited value names its schema as the original did: in a header, or by its GUID', async () => {
@@ -60,35 +98,66 @@ test('the details have the exact text of a header, which is written as it is', a
   await fails(400, /^value: invalid JSON/, 'POST /messages?topic=pay', { value: invalid })
 })
 
-test("an edit keeps another library's encoding of the other fields, where they mean the same", async () => {
-  const [prefix, newer] = ['00000000020202', { ...edit, schemaId: 2, text: '{"n":2,"newer":true}' }]
-  const cases = [
-    { name: 'another order', stored: '10010805', edited: '10010802' },
-    { name: 'a padded number', stored: '0805108100', edited: '0802108100' },
-    { name: 'a default that would undo the edit', stored: '08051000', edited: '08021001' },
-  ]
-  for (const { name, stored, edited } of cases) {
-    assert.deepEqual(await resent(prefix + stored, null, { value: newer }), [prefix + edited], name)
+test('an edited Protobuf value is encoded again, and keeps unknown fields and presence', async () => {
+  const schema = 'syntax = "proto3"; message M { int32 n = 1; optional int32 zero = 2; int64 id = 3; }'
+  const { id } = await registry('/subjects/kept-value/versions', { schemaType: 'PROTOBUF', schema })
+  const [prefix, rest] = [`${prefixOf(id)}00`, '1000188180808080808080107803']
+  const { value } = await detailsOf(`${prefix}${rest}0805`)
+  const edited = { format: 'schema', schemaId: id, text: value.text.replace('"n":5', '"n":6') }
+  assert.deepEqual(await resent(`${prefix}${rest}0805`, null, { value: edited }), [`${prefix}0806${rest}`])
+})
+
+test('an edited Protobuf value gets no message indexes if the original has none', async () => {
+  const schema = 'syntax = "proto3"; message M { int32 n = 1; }'
+  const { id } = await registry('/subjects/unindexed-value/versions', { schemaType: 'PROTOBUF', schema })
+  const value = { format: 'schema', schemaId: id, text: '{"n":300}' }
+  for (const payload of ['0805', ''])
+    assert.deepEqual(await resent(prefixOf(id) + payload, null, { value }), [`${prefixOf(id)}08ac02`])
+})
+
+test('an edit inside a sized block leaves the later fields to a reader that skips the block', async () => {
+  const items = { type: 'array', items: record('Item', { sku: 'string', qty: 'int' }) }
+  const schema = record('Order', { id: 'long', items, total: 'long', status: 'string' })
+  const schemaId = await registerAvro('orders', schema)
+  const stored = `${prefixOf(schemaId)}0e03140674656104066d756702009e1f064e4557`
+  const text = (await detailsOf(stored)).value.text.replace('tea', 'green-tea')
+  const [sent] = await resent(stored, null, { value: { format: 'schema', schemaId, text } })
+  const reader = record('Order', { total: 'long', status: 'string' })
+  assert.deepEqual(readWith(reader, schema, sent!), { total: 1999, status: 'NEW' })
+})
+
+test('avsc reads each edited Avro value, also if it skips fields, and the other fields keep their values', async t => {
+  const random = randomFor(t)
+  for (let round = 0; round < 40; round++) {
+    const types = new RandomTypes(random, { hasSizedBlocks: true })
+    const [before, inner] = [types.root(), types.root()]
+    const items = { type: 'array', items: record('Item', { note: 'string', inner: inner.schema }) }
+    const schema = record('Edited', { before: before.schema, items, last: 'string' })
+    const schemaId = await registerAvro(`random-${round}`, schema)
+    const item = Buffer.concat([sized(Buffer.from('EDIT')), inner.payload(0)])
+    const payload = [before.payload(0), varint(-1), sized(item), varint(0), sized(Buffer.from('end'))]
+    const stored = prefixOf(schemaId) + Buffer.concat(payload).toString('hex')
+
+    const note = 'x'.repeat(random.below(100))
+    const text = (await detailsOf(stored)).value.text.replace('EDIT', note)
+    const [sent] = await resent(stored, null, { value: { format: 'schema', schemaId, text } })
+    const expected = readWith(schema, schema, stored)
+    expected.items[0].note = note
+    assert.deepEqual(readWith(schema, schema, sent!), expected)
+    assert.deepEqual(readWith(record('Edited', { last: 'string' }), schema, sent!), { last: 'end' })
   }
 })
 
-test('an edit keeps the blocks of an Avro array, and the details say that they are not ours', async () => {
-  const fields = [
-    { name: 'list', type: { type: 'array', items: 'int' } },
-    { name: 'text', type: 'string' },
+test('the details say before an edit whether encoding again changes any byte', async () => {
+  const prefix = prefixOf(await registerAvro('rates', { type: 'map', values: 'float' }))
+  const cases = [
+    { name: 'our own encoding of -0', payload: '0202610000008000', isForeign: undefined },
+    { name: 'a NaN with other bits', payload: '0202610100c07f00', isForeign: true },
+    { name: 'a repeated key', payload: '0402610000000002610000803f00', isForeign: true },
+    { name: 'a key that is not UTF-8', payload: '0202ff0000000000', isForeign: true },
   ]
-  const schema = JSON.stringify({ type: 'record', name: 'R', fields })
-  const { id: schemaId } = await registry('/subjects/blocks-value/versions', { schema })
-  const prefix = schemaId.toString(16).padStart(10, '0')
-  const value = { format: 'schema', schemaId, text: '{"list":[5,6],"text":"bc"}' }
-  for (const [list, isForeign] of [
-    ['020a020c00', true],
-    ['040a0c00', undefined],
-  ] as const) {
-    assert.deepEqual(await resent(`${prefix}${list}0261`, null, { value }), [`${prefix}${list}046263`])
-    const { offset } = await ok('POST /messages?topic=pay', { value: hex(`${prefix}${list}0261`) })
-    assert.equal((await ok(`GET /message?topic=pay&partition=0&offset=${offset}`)).value.isForeign, isForeign)
-  }
+  for (const { name, payload, isForeign } of cases)
+    assert.equal((await detailsOf(prefix + payload)).value.isForeign, isForeign, name)
 })
 
 test('an internal topic is written only by a page that has warned', async () => {
@@ -115,5 +184,5 @@ test('a replayed message gets a new time and the partition of its key; another p
   assert.ok((await ok(`GET /message?topic=wide&partition=${partition}&offset=1`)).timestamp > 5)
   assert.deepEqual(await send({ source, partition }), { partition, offset: 2 })
   const { warning } = await send({ source, partition: (partition + 1) % 3 })
-  assert.match(warning, new RegExp(`sends it to partition ${partition}.*loses its order`))
+  assert.match(warning, new RegExp(`belongs in partition ${partition}.*loses its order`))
 })
