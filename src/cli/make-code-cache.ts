@@ -92,7 +92,7 @@ async function produceOverTcp(port: number): Promise<void> {
   try {
     const [topic] = await getTopics(client, ['warm'])
     const producer = await Producer.open(client, topic!, 'none')
-    producer.add({ timestamp: Date.now(), key: null, value: Buffer.from('record') })
+    producer.add({ timestamp: Date.now(), key: null, value: Buffer.from('record') }, 0)
     await producer.flush()
   } finally {
     client.close()

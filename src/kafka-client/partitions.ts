@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../base/concurrency.js'
-import { murmur2 } from '../base/hashes.js'
 import { groupBy, sortedBy, unique } from '../base/lists.js'
 import { Failure, missing, refusal, usage } from './failure.js'
 import type { PartitionWithLeader, Transport } from './transport.js'
@@ -102,9 +101,4 @@ export function toLeaders<T extends TopicPartition, R>(
 /** Groups partitions by their leader. Leaderless partitions form one group. */
 export function byLeader<T extends PartitionWithLeader>(partitions: Iterable<T>): T[][] {
   return [...groupBy(partitions, ({ leader }) => leader).values()]
-}
-
-/** The partition that Kafka's Java client and kafkajs choose for a key. */
-export function partitionOfKey(key: Buffer, partitionCount: number): number {
-  return (murmur2(key) & 0x7fffffff) % partitionCount
 }

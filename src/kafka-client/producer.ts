@@ -3,12 +3,11 @@ import { ErrorCode, isRetriable } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { incrementSequence } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { asBuffer, type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
 import { allFinished } from '../base/concurrency.js'
 import { sum } from '../base/lists.js'
 import { checked, refusal } from './failure.js'
 import { type PartitionBatch, produceToLeader } from './leader-requests.js'
-import { PARTITIONERS, type PartitionerName } from './partitioners.js'
 import { byLeader, findTopics, nameOf, partitionOf, type Topic } from './partitions.js'
 import { brokerTimeoutOf, type Transport } from './transport.js'
 
@@ -47,8 +46,7 @@ export class Producer {
   readonly #sequences = new Map<number, number>()
   readonly #failure = new AbortController()
   readonly #topic: Topic
-  readonly #choosePartition: PartitionChooser
-  /** The topic's latest metadata, for finding leaders. Partitioning uses `#topic`, so keys keep their partition. */
+  /** The topic's latest metadata, for finding leaders. */
   #current: Topic
   #batchBytes = BATCH_BYTES
   #queuedBytes = 0
@@ -62,7 +60,6 @@ export class Producer {
     this.#topic = topic
     this.#current = topic
     this.#settings = settings
-    this.#choosePartition = createPartitionChooser(topic)
   }
 
   static async open(transport: Transport, topic: Topic, compression: CompressionType): Promise<Producer> {
@@ -99,7 +96,7 @@ export class Producer {
     return this.#failure.signal
   }
 
-  add(record: NewRecord, partition = this.#choosePartition(record)): void {
+  add(record: NewRecord, partition: number): void {
     const queue = this.#queues.get(partition)
     if (queue === undefined) this.#queues.set(partitionOf(this.#topic, partition).partition, [record])
     else queue.push(record)
@@ -186,17 +183,12 @@ export class Producer {
   }
 }
 
-export type PartitionChooser = (record: NewRecord) => number
-
-/** Chooses partitions by key hash. Keyless records stick to one partition until they fill a batch. */
-export function createPartitionChooser(topic: Topic, partitioner: PartitionerName = 'murmur2'): PartitionChooser {
-  const { length } = topic.partitions
-  const { choose } = PARTITIONERS[partitioner]
-  let keylessBytes = randomInt(length) * BATCH_BYTES
+/** Chooses partitions for records without a key. They stick to one partition until they fill a batch. */
+export function createKeylessChooser(partitionCount: number): (record: NewRecord) => number {
+  let bytes = randomInt(partitionCount) * BATCH_BYTES
   return record => {
-    if (record.key !== null) return choose(asBuffer(record.key), length)
-    keylessBytes += bytesOf(record)
-    return Math.floor(keylessBytes / BATCH_BYTES) % length
+    bytes += bytesOf(record)
+    return Math.floor(bytes / BATCH_BYTES) % partitionCount
   }
 }
 

@@ -1,5 +1,5 @@
 import { asBuffer } from '#protocol/records/compression/compression.js'
-import { fnv1a, PARTITIONER_NAMES, PARTITIONERS, type PartitionerName } from '../partitioners.js'
+import { fnv1a, PARTITIONER_NAMES, PARTITIONERS, type PartitionerName, partitionOfKey } from '../partitioners.js'
 
 /** Keys prove a partitioner if the odds that they fit it by chance are at most 1 in this number. */
 const PROOF_ODDS = 1000
@@ -39,12 +39,11 @@ export class KeyPlacement {
     if (!key?.length || count === 1 || this.#fitting.length === 0) return null
     this.#hasEvidence ||= count ** this.#keys.add(fnv1a(key)).size >= PROOF_ODDS
     const bytes = asBuffer(key)
-    this.#fitting = this.#fitting.filter(name => PARTITIONERS[name].choose(bytes, count) === partition)
+    this.#fitting = this.#fitting.filter(name => partitionOfKey(bytes, count, name) === partition)
     if (this.#fitting[0] === this.#usual) return null
-    const { client, choose } = PARTITIONERS[this.#usual]
     this.#misfit ??=
       `a key goes to partition ${partition}, but with ${count} partitions, ` +
-      `${client} sends it to partition ${choose(bytes, count)}`
+      `${PARTITIONERS[this.#usual].client} sends it to partition ${partitionOfKey(bytes, count, this.#usual)}`
     return this.#fitting.length === 0 ? `${this.#misfit}. ${CONSEQUENCE}` : null
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { murmur2 } from '#src/base/hashes.js'
-import { partitionOfKey } from '#src/kafka-client/partitions.js'
+import { partitionOfKey } from '#src/kafka-client/partitioners.js'
 
 test('keys have the hashes that Apache Kafka gives them', () => {
   const hashes = ['21', 'abc', 'foobar', 'a-little-bit-long-string'].map(key => murmur2(Buffer.from(key)))

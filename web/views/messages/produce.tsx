@@ -75,7 +75,7 @@ export function ProduceDialog({ topic, source, onSent, onClose }: ProduceProps) 
   const drafts = { key: withErasedAsNull(draft('key')), value: draft('value') }
   const inputs = inputsOf(target, drafts, original)
   const { isInternal = false, problem = formats.error?.message } = formats.data ?? {}
-  // Resend an unchanged key to its original partition, because its producer may have used another partitioner.
+  // An unchanged key returns to its original partition, which is right even for a custom partitioner.
   const isInPlace = source && target === topic && inputs.key === undefined
   const partition = chosenPartition ?? (isInPlace ? String(source.partition) : '')
   const send = async () => {
@@ -166,7 +166,7 @@ function EditFirst({ isPossible, ...props }: { isPossible: boolean; value: boole
     <div>
       <Checkbox label="Edit first" disabled={!isPossible} {...props} />
       <p class="hint">
-        What you do not edit keeps its exact bytes. The message gets the current time.{' '}
+        A key, value or header that you do not edit keeps its exact bytes. The message gets the current time.{' '}
         {!isPossible && 'This message is too large to edit.'}
       </p>
     </div>
@@ -174,7 +174,7 @@ function EditFirst({ isPossible, ...props }: { isPossible: boolean; value: boole
 }
 
 function PartitionField({ hasKey, ...props }: { hasKey: boolean; value: string; onChange(value: string): void }) {
-  const placeholder = "By the key, as Kafka's Java client does"
+  const placeholder = "By the key, as the topic's messages show"
   const hint =
     hasKey &&
     props.value !== '' &&
@@ -208,8 +208,8 @@ function ByteWarnings({ part, draft, isForeign }: { part: string; draft: Content
       )}
       {isForeign && draft.format === 'schema' && (
         <Notice tone="warning" title={title}>
-          Its producer encodes it differently than the console does, such as with another order of fields. If the edit
-          does not fit into the stored bytes, the whole {part} is encoded again from what you see.
+          The whole {part} is encoded again from what you see, and its producer encodes it differently. The order of
+          fields may change, and what is not shown is lost, such as a repeated map key or the bits of a NaN.
         </Notice>
       )}
     </>
@@ -226,9 +226,8 @@ function Cautions({ problem, isTombstone }: { problem: string | undefined; isTom
       )}
       {isTombstone && (
         <Notice tone="warning">
-          In a compacted topic, a null value deletes its key only from the partition that it is sent to. Producers such
-          as librdkafka choose other partitions than this dialog. To delete the key wherever it is, run{' '}
-          <code>ottla produce TOPIC --key KEY --tombstone</code>.
+          In a compacted topic, a null value deletes its key only from the partition that it is sent to. To delete the
+          key wherever it is, run <code>ottla produce TOPIC --key KEY --tombstone</code>.
         </Notice>
       )}
     </>

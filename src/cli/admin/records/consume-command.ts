@@ -70,7 +70,7 @@ export function addReplay(add: AddCommand, run: RunTask): void {
     .option('--no-commit', 'commit nothing')
     .option('--allow-expiry', "write more than the target's retention.bytes")
     .option('--allow-other-topics', "also write a share group's dead letters that come from other topics than --to")
-    .addOption(partitionerOption("hash keys like Java, librdkafka or Sarama (default: as the target's keys show)"))
+    .addOption(partitionerOption())
     .addOption(compressionOption())
   addCodecOptions(withUnneededYes(command)).action(run(lazy(async () => (await import('./replay.js')).replay)))
 }

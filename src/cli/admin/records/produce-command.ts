@@ -17,7 +17,7 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     .option('-H, --header <name=value>', 'a header for all records (repeatable)', repeated(pair))
     .option(
       '-p, --partition <number>',
-      "write to this partition (default: by the key, like Kafka's Java client)",
+      "write to this partition (default: by the key, as the topic's records show)",
       once(integer(0)),
     )
     .addOption(
@@ -45,7 +45,9 @@ export function addProduce(add: AddCommand, run: RunTask): void {
   )
 }
 
-export function partitionerOption(about = 'hash keys like Java (default), librdkafka or Sarama'): Option {
+export function partitionerOption(): Option {
+  const about =
+    "hash keys like Java, librdkafka, Sarama, Platformatic or kafkajs 1 (default: as the topic's records show)"
   return new Option('--partitioner <hash>', about).choices(PARTITIONER_NAMES)
 }
 

@@ -8,7 +8,7 @@ import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
 import { findExcess, limitsSize, type TopicRules } from '../../../kafka-client/imports/topic-rules.js'
 import type { PartitionerName } from '../../../kafka-client/partitioners.js'
 import { findTopics, partitionOf, type Topic, topicNames } from '../../../kafka-client/partitions.js'
-import { createPartitionChooser, type PartitionChooser, Producer } from '../../../kafka-client/producer.js'
+import { Producer } from '../../../kafka-client/producer.js'
 import { DateReader } from '../../../serde/files/csv-dates.js'
 import { ENTRY_BYTES_MAX, type Entries, type InputEntry } from '../../../serde/files/entries.js'
 import { type InputOptions, readEntries } from '../../../serde/files/input-formats.js'
@@ -29,6 +29,7 @@ import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
 import { ImportedRecord, ImportProgress, lineText } from './import-progress.js'
+import { PartitionChooser } from './partition-chooser.js'
 import { writeTombstones } from './tombstones.js'
 
 interface ProduceOptions extends CodecFlags, ImportFlags {
@@ -52,7 +53,7 @@ export interface Import {
   readonly topic: Topic
   readonly rules: TopicRules | null
   readonly warnings: ImportCheck
-  readonly choosePartition: PartitionChooser
+  readonly partitions: PartitionChooser
   readonly codec: RecordCodec
   readonly encoder: RecordEncoder
   readonly reading: InputOptions
@@ -121,7 +122,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     // Repeated keys are often meant, as in the copy of a compacted topic.
     session.terminal.note(`${kind === 'compaction' ? 'Note' : 'Warning'}: ${place}${message}.`)
   })
-  const choosePartition = createPartitionChooser(topic, partitioner)
+  const partitions = new PartitionChooser(session, topic, partitioner)
   const cluster = format === 'lines' || options.allowUnknownSchemas ? null : await readClusterName(session.client)
   const { file = '-' } = options
   const { fd } = session.terminal.stdio.stdin
@@ -137,7 +138,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     topic,
     rules,
     warnings,
-    choosePartition,
+    partitions,
     codec,
     encoder,
     reading,
@@ -174,14 +175,13 @@ export async function findTarget(session: AdminSession, name: string): Promise<T
 
 /** Reads a file once without writing, so that it is refused as a whole. A stream can only stop at such a record. */
 async function expectNoLoss(run: Import): Promise<void> {
-  const { options, topic, rules, reading } = run
+  const { options, rules, reading } = run
   const progress = new ImportProgress(options.startLine)
-  const choosePartition = createPartitionChooser(topic, options.partitioner)
   const input = inputOf(run)
   const refuse = (message: string, error: FormatError) => {
     throw error.cause instanceof Failure ? new Failure(`nothing was written. ${message}`, error.cause.status) : error
   }
-  const trial = { ...run, progress, choosePartition, reading: { ...reading, note: () => {} } }
+  const trial = { ...run, progress, reading: { ...reading, note: () => {} } }
   try {
     await copy(trial, input, {
       add: () => {},
@@ -312,6 +312,9 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           mayMeanDeletion = false
           run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
         }
+        const isPlaced = options.partition !== undefined || keptPartition(run, given) !== null
+        const preparing = isPlaced ? undefined : run.partitions.prepare(encoded.key)
+        if (preparing !== undefined) await preparing
         const sending = deliver(run, given, encoded, sink, nowMs)
         if (sending !== undefined) await sending
       } catch (error) {
@@ -374,13 +377,22 @@ function deliver(
   if (options.dryRun && refusal !== null) throw new FormatError(refusal)
   if (run.cluster !== null && (given.schemaCluster ?? run.cluster) !== run.cluster) throw refuseLoss(FOREIGN_ID, 4)
   const record = new ImportedRecord(incoming, timestamp ?? nowMs, progress)
-  const partition = options.partition ?? incoming.partition ?? run.choosePartition(record)
+  const partition = options.partition ?? incoming.partition ?? choosePartition(run, record)
   const isStored = run.storedBeforeMs === Infinity || (timestamp ?? Infinity) < run.storedBeforeMs
   const loss = options.allowExpiry ? null : warnings.explainLoss(incoming, partition, nowMs, isStored)
   if (loss !== null) throw refuseLoss(loss)
   progress.count++
   warnings.add(incoming, partition, nowMs)
   return sink.add(record, partition, refusal !== null)
+}
+
+/** Throws FormatError, so that the import stops at this record and tells how to continue. */
+function choosePartition({ partitions }: Import, record: ImportedRecord): number {
+  try {
+    return partitions.choose(record)
+  } catch (error) {
+    throw error instanceof Failure ? refuseLoss(`${error.message}, or add --partition`) : error
+  }
 }
 
 /** Refuses a record that the broker would accept, but that consumers would not get as it was meant. */

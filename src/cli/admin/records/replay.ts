@@ -2,8 +2,7 @@
 import type { NewRecord } from '#protocol/records/build.js'
 import type { CompressionType } from '#protocol/records/compression/compression.js'
 import type { PartitionCursor } from '../../../kafka-client/consumer.js'
-import { Failure, nullIfFailure, usage } from '../../../kafka-client/failure.js'
-import { detectPartitioner } from '../../../kafka-client/imports/detect-partitioner.js'
+import { Failure, usage } from '../../../kafka-client/failure.js'
 import { ImportCheck } from '../../../kafka-client/imports/import-check.js'
 import { readTopicRules } from '../../../kafka-client/imports/read-rules.js'
 import {
@@ -13,15 +12,16 @@ import {
   recordBytes,
   type TopicRules,
 } from '../../../kafka-client/imports/topic-rules.js'
-import { PARTITIONERS, type PartitionerName } from '../../../kafka-client/partitioners.js'
-import { nameOf, type Topic } from '../../../kafka-client/partitions.js'
-import { createPartitionChooser, type PartitionChooser, Producer } from '../../../kafka-client/producer.js'
+import type { PartitionerName } from '../../../kafka-client/partitioners.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import { Producer } from '../../../kafka-client/producer.js'
 import type { PlacedRecord } from '../../../serde/types.js'
 import type { AdminSession } from '../session.js'
 import { counted } from '../table.js'
 import { type ConsumeOptions, readInto, resetCommand } from './consume.js'
 import { isDeadLetter, OriginalHeaders, originOf, TOPIC_HEADER } from './dead-letters.js'
 import { findFilterFlag } from './filter.js'
+import { PartitionChooser } from './partition-chooser.js'
 import { placeOf } from './problems.js'
 import { findTarget, REMEDIES } from './produce.js'
 import type { RecordOutput } from './record-output.js'
@@ -43,7 +43,7 @@ interface ReplayTarget {
   readonly producer: Producer
   /** Null if the user may not read the configs of the topic. */
   readonly rules: TopicRules | null
-  readonly choosePartition: PartitionChooser
+  readonly partitions: PartitionChooser
   readonly retention: ImportCheck
 }
 
@@ -63,12 +63,10 @@ export async function replay(session: AdminSession, options: ReplayOptions, topi
   const topic = await findTarget(session, to)
   const rules = await readTopicRules(session.client, to)
   const producer = await Producer.open(session.client, topic, options.compression)
-  const choosePartition = options.partitioner
-    ? createPartitionChooser(topic, options.partitioner)
-    : await chooseLikeProducers(session, topic)
+  const partitions = new PartitionChooser(session, topic, options.partitioner)
   const target = { topic: to, partitionCount: topic.partitions.length, rules, remedies: REMEDIES }
   const retention = new ImportCheck(target, () => {})
-  const output = new TopicOutput({ producer, rules, choosePartition, retention }, options, session)
+  const output = new TopicOutput({ producer, rules, partitions, retention }, options, session)
   try {
     // The bytes are copied as they are, so only a filter needs to decode them.
     const reading = { ...options, raw: true, committingGroup: commit === false ? undefined : group }
@@ -76,38 +74,6 @@ export async function replay(session: AdminSession, options: ReplayOptions, topi
   } finally {
     const records = producer.acknowledged
     await session.show({ topic: to, records }, [`Replayed ${counted(records, 'record')} to ${to}.`])
-  }
-}
-
-/**
- * Places keys where the topic's own producers do. A key in two partitions loses its order, and compaction keeps both
- * values. The chooser reports a doubt at the first record with a key, because other records are not affected.
- */
-async function chooseLikeProducers({ client, terminal }: AdminSession, topic: Topic): Promise<PartitionChooser> {
-  // Writing needs no permission to read the topic.
-  const evidence = await detectPartitioner(client, topic).catch(nullIfFailure)
-  if (evidence === null || evidence.fitting.includes('murmur2')) return createPartitionChooser(topic)
-
-  const [name] = evidence.fitting
-  const choose = createPartitionChooser(topic, name)
-  const fact = `the keys of ${topic.name} are not where Kafka's Java client puts them`
-  let isReported = false
-  return record => {
-    if (record.key === null || isReported) return choose(record)
-    if (name === undefined) {
-      terminal.note(`Warning: ${fact}, so a replayed key may be in two partitions. --partitioner chooses another hash`)
-    } else if (evidence.isProven) {
-      terminal.note(
-        `Note: the keys of ${topic.name} fit ${PARTITIONERS[name].client}, so --partitioner ${name} is used.`,
-      )
-    } else {
-      throw new Failure(
-        `${fact}, and are too few to tell their producer. Add --partitioner ${name} if that is ` +
-          `${PARTITIONERS[name].client}, or --partitioner murmur2 for Java`,
-      )
-    }
-    isReported = true
-    return choose(record)
   }
 }
 
@@ -137,6 +103,8 @@ class TopicOutput implements RecordOutput {
   }
 
   prepare(source: PlacedRecord): Promise<void> | undefined {
+    const reading = this.#target.partitions.prepare(source.key)
+    if (reading !== undefined) return reading.then(() => this.prepare(source))
     this.#restored = []
     const origin = originOf(source)
     if (origin === null || this.#findLetterProblem(source) !== null) return undefined
@@ -152,7 +120,7 @@ class TopicOutput implements RecordOutput {
   }
 
   add(source: PlacedRecord): undefined {
-    const { producer, choosePartition, retention } = this.#target
+    const { producer, partitions, retention } = this.#target
     const { key, value } = source
     const headers = [...this.#restored, ...source.headers]
     const incoming = { key, value, headers, partition: null, timestamp: null }
@@ -161,7 +129,7 @@ class TopicOutput implements RecordOutput {
     const problem = this.#findLetterProblem(source) ?? this.#findProblem(incoming)
     if (problem !== null) throw this.#refusalOf(source, problem)
     const record = { key, value, headers, timestamp: Date.now(), source }
-    const partition = choosePartition(record)
+    const partition = partitions.choose(record)
     const isStored = !this.#options.follow || source.timestamp < this.#startedMs
     const loss = this.#options.allowExpiry ? null : retention.explainLoss(incoming, partition, Date.now(), isStored)
     if (loss !== null) throw new Failure(`${placeOf(source)} and the later records are not replayed: ${loss}`)

@@ -1,7 +1,7 @@
 /** `ottla produce --tombstone`: deletes the key of --key, or the key on each line of the input. */
 import type { Readable } from 'node:stream'
 import { Failure } from '../../../kafka-client/failure.js'
-import { createPartitionChooser, Producer } from '../../../kafka-client/producer.js'
+import { Producer } from '../../../kafka-client/producer.js'
 import { printable } from '../../../runtime/text.js'
 import { readEntries } from '../../../serde/files/input-formats.js'
 import { inputOfBytes } from '../../../serde/files/lines.js'
@@ -31,12 +31,11 @@ export async function writeTombstones(run: Import, openInput: () => Readable): P
   for (const { key } of keys) await search?.add(key)
   await search?.run(session, topic)
 
-  const choosePartition = createPartitionChooser(topic, options.partitioner)
   const added = (options.header ?? []).map(([name, value]) => ({ key: name, value: Buffer.from(value) }))
   const timestamp = Date.now()
   const tombstones = keys.flatMap(({ key }) => {
     const guess = { key, value: null, headers: added, timestamp }
-    if (search === null) return [{ ...guess, partition: options.partition ?? choosePartition(guess) }]
+    if (search === null) return [{ ...guess, partition: options.partition ?? run.partitions.choose(guess) }]
     return search.find(key).map(one => ({ ...guess, ...one, headers: [...one.headers, ...added] }))
   })
 

@@ -4,7 +4,7 @@ import { groupBy } from '../../../base/lists.js'
 import type { TopicConfig } from '../../../config/topic-config.js'
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-coordinator.js'
 import { findExcess, findRefusal, recordBytes } from '../../../kafka-client/imports/topic-rules.js'
-import { partitionOfKey } from '../../../kafka-client/partitions.js'
+import { partitionOfKey } from '../../../kafka-client/partitioners.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted } from '../../../runtime/text.js'
 import type { InputRecord, TopicRecords } from './record-input.js'
@@ -39,6 +39,7 @@ function problemOf(record: InputRecord, partitions: number, config: TopicConfig,
   return findRefusal(record, config, nowMs) ?? findExcess(record, config)
 }
 
+/** Places a record as in a topic that has no records yet, which is the only kind that a seed writes to. */
 export function choosePartition({ partition, key }: InputRecord, partitions: number): number {
   return partition ?? (key === null ? 0 : partitionOfKey(key, partitions))
 }

@@ -24,7 +24,7 @@ export interface RecordToProduce extends RecordEncoding {
   readonly value: RecordContent
   /** Headers by name. An array writes the header once for each item. */
   readonly headers?: Readonly<Record<string, RecordContent | undefined>> | undefined
-  /** The partition. By default the key decides, as in Kafka's Java client; records without a key go to partition 0. */
+  /** The partition. By default a key goes where the topic's records show, and a record without one to partition 0. */
   readonly partition?: number | undefined
   /** The record's time: milliseconds since 1970, a Date, or an ISO string. Default: the broker's current time. */
   readonly timestamp?: number | string | { getTime(): number } | undefined

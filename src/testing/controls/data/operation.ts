@@ -40,7 +40,7 @@ export class Operation {
   readonly #brokers: () => readonly Broker[]
   readonly #limits: OperationLimits
   readonly #deadline: Deadline
-  readonly #transport: NodeTransport
+  readonly transport: NodeTransport
   #nodes: readonly Broker[]
 
   /** `title` is the prefix of error messages, such as "produce('orders')". */
@@ -50,7 +50,7 @@ export class Operation {
     this.#limits = limits
     this.#nodes = brokers().filter(node => node.isServing)
     this.#deadline = new Deadline(limits.timeoutMs)
-    this.#transport = new NodeTransport(id => this.nodes.find(({ nodeId }) => nodeId === id) ?? this.node, {
+    this.transport = new NodeTransport(id => this.nodes.find(({ nodeId }) => nodeId === id) ?? this.node, {
       clock: createNodeClock(),
       timeoutMs: limits.timeoutMs,
       isLate: waitedMs => this.leftMs <= 0 && waitedMs > RESPONSE_MS_MIN,
@@ -147,7 +147,7 @@ export class Operation {
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<DecodedFields<R>> {
-    return this.#transport.toLeader(partitions, api, request).catch(this.#rethrow)
+    return this.transport.toLeader(partitions, api, request).catch(this.#rethrow)
   }
 
   /** Sends a request to a broker. Throws NotYet if the broker does not respond. */
@@ -156,12 +156,12 @@ export class Operation {
     api: Api<Q, R>,
     request: Encodable<Q>,
   ): Promise<DecodedFields<R>> {
-    return this.#transport.toBroker(nodeId, api, request).catch(this.#rethrow)
+    return this.transport.toBroker(nodeId, api, request).catch(this.#rethrow)
   }
 
   /** Awaits a response from a service such as the schema registry. Throws NotYet if it comes too late. */
   response<T>(response: Promise<T>, peer: string): Promise<T> {
-    return this.#transport.response(response, peer, () => true).catch(this.#rethrow)
+    return this.transport.response(response, peer, () => true).catch(this.#rethrow)
   }
 
   /** Sends a request to the active controller. Throws NotYet if no controller responds. */
@@ -184,7 +184,7 @@ export class Operation {
       this.nodes.filter(node => node.activeControllerId === node.nodeId).sort((a, b) => epochOf(b) - epochOf(a))[0] ??
       this.node
     const sender = find()
-    return this.#transport.response(ask(sender), 'the active controller', () => find() === sender).catch(this.#rethrow)
+    return this.transport.response(ask(sender), 'the active controller', () => find() === sender).catch(this.#rethrow)
   }
 
   /** Converts a Failure of the transport to NotYet or OperationError. */

@@ -1,11 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { mapConcurrently, yieldToOthers } from '../../../base/concurrency.js'
+import { groupBy } from '../../../base/lists.js'
 import { Place, suggestion } from '../../../base/place.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-coordinator.js'
-import { batchFrom, byPartition, checkRecords, ownProducerId } from './batches.js'
+import { batchFrom, checkRecords, ownProducerId } from './batches.js'
 import { applyTopics, existingTopic } from './create-topics.js'
 import type { RecordPosition } from './data-types.js'
+import { keyPlacerOf } from './key-placer.js'
 import type { Operation } from './operation.js'
 import { PartitionRequests } from './partition-requests.js'
 import type { TopicRecords } from './record-input.js'
@@ -76,8 +78,11 @@ async function write(
     const expiry = findWarnings(operation, input, target).find(({ kind }) => kind === 'expiry')
     if (expiry !== undefined) warn(`produce('${topic.name}'): ${expiry.message}`, `expiry in ${topic.name}`)
   }
+  const placer = keyPlacerOf(topic)
+  const partitionOf = await placer.prepare(operation, input.records, warn)
+  operation.restartTimeout()
   const positions = new Array<RecordPosition>(input.records.length)
-  await mapConcurrently([...byPartition(input.records, topic.partitions.length)], async ([partition, records]) => {
+  await mapConcurrently([...groupBy(input.records, partitionOf)], async ([partition, records]) => {
     const leader = new PartitionRequests(operation, topic, partition)
     for (let next = 0; next < records.length;) {
       const { batch, end } = batchFrom(records, next, producer, config, operation.wallTime)
@@ -91,6 +96,7 @@ async function write(
       operation.restartTimeout()
       await yieldToOthers()
     }
+    placer.onWritten(partition, records)
   })
   return positions
 }

@@ -14,7 +14,7 @@ const PARTS = ['key', 'value'] as const
 const NOTHING: RecordBytes = { key: null, value: null, headers: [] }
 const BINARY_FORMATS: readonly unknown[] = ['bytes', 'hex', 'base64']
 
-/** Encodes the key, value and headers of `request`. A part that the user has not changed keeps the bytes of `source`. */
+/** Encodes the key, value and headers of `request`. A part that is not edited keeps the bytes of `source`. */
 export async function editedRecord(request: ProduceRequest, codec: RecordCodec, source = NOTHING) {
   const record = await encodeRecord(request, codec, source)
   for (const part of PARTS) {

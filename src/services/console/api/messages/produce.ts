@@ -1,10 +1,11 @@
 import { isRetriable } from '#protocol/errors.js'
+import type { NewRecord } from '#protocol/records/build.js'
 import { HttpError } from '../../../../base/http.js'
 import { sum } from '../../../../base/lists.js'
 import { Failure } from '../../../../kafka-client/failure.js'
-import { KeyPlacement } from '../../../../kafka-client/imports/key-placement.js'
 import type { Topic } from '../../../../kafka-client/partitions.js'
-import { Producer } from '../../../../kafka-client/producer.js'
+import { createKeylessChooser, Producer } from '../../../../kafka-client/producer.js'
+import { TopicPartitioner } from '../../../../kafka-client/topic-partitioner.js'
 import type { Transport } from '../../../../kafka-client/transport.js'
 import { wallTime } from '../../../../runtime/node/real-time.js'
 import { PARSED_BYTES_MAX, RecordCodec } from '../../../../serde/record-codec.js'
@@ -36,22 +37,31 @@ export async function produce(
   }
   const codec = new RecordCodec(request.source?.topic ?? name, lookup, { key: WITH_SCHEMA, value: WITH_SCHEMA })
   const record = { ...(await editedRecord(request, codec, source?.record)), timestamp: Math.floor(wallTime()) }
+  const { partition, ...remarks } = await choosePartition(client, topic, record, request.partition)
   // Reuse the compression of a resent message. Uncompressed, it might exceed max.message.bytes.
   const producer = await Producer.open(client, topic, source?.batch.header.compressionType ?? 'none')
-  producer.add(record, request.partition)
+  producer.add(record, partition)
   await producer.flush().catch(error => {
     if (!(error instanceof Failure) || !isRetriable(error.code)) throw error
     throw new HttpError(503, `The message may or may not have been written: ${error.message}`)
   })
-  const misfit = findMisfit(topic, request, record.key)
-  return { ...producer.lastWritten!, ...(misfit !== null && { warning: misfit }) }
+  return { ...producer.lastWritten!, ...remarks }
 }
 
-function findMisfit(topic: Topic, { partition, source, key: edited }: ProduceRequest, key: Uint8Array | null) {
-  if (partition === undefined) return null
-  // A key that returns to its own partition may have been put there by any client's partitioner.
-  const isInPlace = source?.topic === topic.name && source.partition === partition && edited === undefined
-  return new KeyPlacement(topic.partitions.length, isInPlace ? undefined : 'murmur2').add(key, partition)
+/** Obeys the partition that the user has `chosen`, but warns if the key belongs in another. */
+async function choosePartition(client: Transport, topic: Topic, record: NewRecord, chosen: number | undefined) {
+  const count = topic.partitions.length
+  if (record.key === null) return { partition: chosen ?? createKeylessChooser(count)(record) }
+  const partitioner = new TopicPartitioner(topic.name, count)
+  await partitioner.read(client)
+  const { partition, doubt } = partitioner.place(record.key)
+  if (chosen !== undefined) {
+    const warning = `this key belongs in partition ${partition}. A key that is in two partitions loses its order`
+    return { partition: chosen, ...(doubt === undefined && chosen !== partition && { warning }) }
+  }
+  if (!doubt?.isHarmful) return { partition, ...(doubt && { warning: doubt.message }) }
+  const remedy = `Enter a partition; Kafka's Java client would choose ${partition}`
+  throw new HttpError(409, `Nothing was sent, because ${doubt.message}. ${remedy}.`)
 }
 
 /** Limits the total size of the key, value and headers that need parsing, because parsing blocks the thread. */

@@ -113,7 +113,7 @@ export interface ProduceRequest {
 }
 
 export interface ProduceResult extends Position {
-  /** Present if the requested partition does not fit the key. */
+  /** Present if the requested partition does not fit the key, or if the key's partition is a guess. */
   readonly warning?: string
 }
 

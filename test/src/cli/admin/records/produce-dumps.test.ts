@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { after, test } from 'node:test'
-import { PARTITIONER_NAMES } from '#src/kafka-client/partitioners.js'
 import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { commandsFor } from '../run.js'
 
@@ -58,7 +57,7 @@ test('a file of kcat keeps text, bytes, nulls, empty content, headers, partition
   assert.doesNotMatch(stderr, /--repartition/)
 })
 
-for (const name of PARTITIONER_NAMES) {
+for (const name of ['murmur2', 'crc32', 'fnv1a']) {
   test(`${name} places keys as librdkafka does, and only a copy to another shape gets a warning`, async () => {
     const file = `${DUMPS}/kcat-${name}.jsonl`
     const flags = `--file ${file} --new-timestamps`

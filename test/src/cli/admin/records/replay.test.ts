@@ -131,10 +131,10 @@ for (const partitioner of ['murmur2', 'crc32', 'fnv1a']) {
 }
 
 test('if too few keys speak for another partitioner, the user chooses', async () => {
-  await lettersIn('few-dead', 'a:2\n', ' --key-separator :')
+  await lettersIn('few-dead', KEYED, ' --key-separator :')
   await ok('topics create few -p 3')
-  await ok('produce few -k a --partitioner crc32', { input: '1\n' })
-  await fails('replay few-dead --to few -g few', 1, /Add --partitioner crc32/)
+  await ok('produce few --key-separator : --partitioner crc32', { input: 'a:1\nb:1\nc:1\n' })
+  await fails('replay few-dead --to few -g few', 1, /fit crc32 of librdkafka.*too few.*--partitioner/)
   await ok('replay few-dead --to few -g few --partitioner crc32')
 })
 
