@@ -27,8 +27,8 @@ export class PartitionChooser {
   }
 
   /** Reads the topic before the first key. Returns no promise if `choose` needs nothing. */
-  prepare(key: Uint8Array | null): Promise<void> | undefined {
-    if (this.#isReady || key === null) return undefined
+  prepare(hasKey: boolean): Promise<void> | undefined {
+    if (this.#isReady || !hasKey) return undefined
     this.#isReady = true
     return this.#partitioner.read(this.#session.client)
   }

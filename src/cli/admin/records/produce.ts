@@ -115,14 +115,17 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   }
   const { partitioner } = options
   const progress = new ImportProgress(options.startLine)
-  const rules = await readTopicRules(session.client, name)
+  const partitions = new PartitionChooser(session, topic, partitioner)
+  // If the flags promise keys, look at the topic while we wait for its configs anyway.
+  const hasKeys = format === 'lines' && (options.key ?? options.keySeparator) !== undefined
+  const looksAhead = hasKeys && options.partition === undefined && !options.tombstone
+  const [rules] = await Promise.all([readTopicRules(session.client, name), partitions.prepare(looksAhead)])
   const target = { topic: name, partitionCount: topic.partitions.length, rules, partitioner, remedies: REMEDIES }
   const warnings = new ImportCheck(target, ({ kind, message }) => {
     const place = kind === 'partition' || options.raw ? '' : lineText(progress)
     // Repeated keys are often meant, as in the copy of a compacted topic.
     session.terminal.note(`${kind === 'compaction' ? 'Note' : 'Warning'}: ${place}${message}.`)
   })
-  const partitions = new PartitionChooser(session, topic, partitioner)
   const cluster = format === 'lines' || options.allowUnknownSchemas ? null : await readClusterName(session.client)
   const { file = '-' } = options
   const { fd } = session.terminal.stdio.stdin
@@ -313,7 +316,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
         }
         const isPlaced = options.partition !== undefined || keptPartition(run, given) !== null
-        const preparing = isPlaced ? undefined : run.partitions.prepare(encoded.key)
+        const preparing = run.partitions.prepare(encoded.key !== null && !isPlaced)
         if (preparing !== undefined) await preparing
         const sending = deliver(run, given, encoded, sink, nowMs)
         if (sending !== undefined) await sending

@@ -103,7 +103,7 @@ class TopicOutput implements RecordOutput {
   }
 
   prepare(source: PlacedRecord): Promise<void> | undefined {
-    const reading = this.#target.partitions.prepare(source.key)
+    const reading = this.#target.partitions.prepare(source.key !== null)
     if (reading !== undefined) return reading.then(() => this.prepare(source))
     this.#restored = []
     const origin = originOf(source)
