@@ -83,6 +83,13 @@ export function position(text: string): LogPosition {
   )
 }
 
+/** Like `position`, for a flag that deletes or overwrites. It refuses 6m, with which a user may mean six months. */
+export function clearPosition(text: string): LogPosition {
+  const advice = calendarAdvice(text)
+  if (advice !== null) throw new InvalidArgumentError(`Nothing was changed, because ${advice}.`)
+  return position(text)
+}
+
 /** Creates the error for an invalid duration or time. For months or years, it adds advice to use days. */
 export function refusal(text: string, allowed: string): InvalidArgumentError {
   const advice = calendarAdvice(text)

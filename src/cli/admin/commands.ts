@@ -8,7 +8,7 @@ import { printable } from '../../runtime/text.js'
 import { addCheck } from '../check/check-command.js'
 import { bootstrapOption, MSK_IAM, withTargetFlags } from '../connection/flags.js'
 import { Profiles } from '../connection/profile-store.js'
-import { integer, listed, nonEmpty, once, pair, position, repeated, timeout } from '../flag-values.js'
+import { clearPosition, integer, listed, nonEmpty, once, pair, repeated, timeout } from '../flag-values.js'
 import { addJsonErrors, wantsJsonError } from '../json-errors.js'
 import * as acls from './acls.js'
 import { addBackup } from './backup/commands.js'
@@ -188,7 +188,7 @@ function addTopics(parent: Command, run: RunTask): void {
   forceable(addAlter(parent.command('alter <topic>'), run))
   changing('truncate <topic>')
     .description('delete the oldest records')
-    .requiredOption('--before <position>', `delete up to here: ${POSITIONS}`, text => ({ ...position(text), text }))
+    .requiredOption('--before <position>', `delete up to here: ${POSITIONS}`, clearPosition)
     .option('-p, --partition <numbers>', 'only these partitions', numbers)
     .action(run(topics.truncate))
   changing('empty <topic>').description('delete all records, and keep the topic').action(run(topics.empty))
@@ -207,7 +207,7 @@ function addGroups(parent: Command, run: RunTask): void {
   parent.command('describe <groups...>').description('show members, offsets and lag').action(run(groups.describe))
   withConfirmationFlags(parent.command('reset-offsets <group>'))
     .description('reset the committed offsets of a group that has no members')
-    .option('--to <position>', POSITIONS, position)
+    .option('--to <position>', POSITIONS, clearPosition)
     .addOption(
       new Option('--shift-by <number>', 'add this to each offset; negative to read again')
         .argParser(integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
@@ -293,7 +293,7 @@ function addUsers(parent: Command, run: RunTask): void {
       integer(SCRAM_ITERATIONS_MIN, SCRAM_ITERATIONS_MAX),
       SCRAM_ITERATIONS_MIN,
     )
-    .option('--force', 'set it even if that locks nodes out, or if the name begins with User:')
+    .option('--force', 'set it even if that locks nodes out, or if the name or password looks mistaken')
     .action(run(users.set))
   withConfirmationFlags(parent.command('delete <users...>'))
     .description('delete the SCRAM credentials of users and close their connections; their ACLs stay')

@@ -1,7 +1,6 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { allFinished } from '../../base/concurrency.js'
 import { sum, unique } from '../../base/lists.js'
-import { offsetOrTime } from '../../kafka-client/admin/beyond-end.js'
 import { consumedPartitions, countDeleted, isBeyondEnd, withLag } from '../../kafka-client/admin/group-lag.js'
 import { groupOffsets } from '../../kafka-client/admin/group-offsets.js'
 import {
@@ -15,7 +14,7 @@ import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { planReset } from '../../kafka-client/admin/offset-reset.js'
 import type { Client } from '../../kafka-client/client.js'
 import { Failure, hasCode, missing, usage } from '../../kafka-client/failure.js'
-import { EARLIEST, LATEST, type LogPosition, listRanges } from '../../kafka-client/offsets.js'
+import { EARLIEST, LATEST, type LogPosition } from '../../kafka-client/offsets.js'
 import { getPartitions, getTopics, nameOf } from '../../kafka-client/partitions.js'
 import { abridged } from '../../runtime/text.js'
 import type { AdminSession } from './session.js'
@@ -148,8 +147,7 @@ export async function resetOffsets(session: AdminSession, options: ResetOptions,
   if (topics.length === 0) throw new Failure(`group '${group}' has no offsets; add --topic`)
   const partitions = await getPartitions(client, topics, options.partition)
   const warn = (message: string) => terminal.note(`Warning: ${message}`)
-  const target = to === undefined ? { shiftBy: shiftBy! } : offsetOrTime(await listRanges(client, partitions), to, warn)
-  const rows = await planReset(client, committed, partitions, target, warn)
+  const rows = await planReset(client, committed, partitions, to ?? { shiftBy: shiftBy! }, warn)
   if (rows.length === 0) throw new Failure(`group '${group}' has no offsets to shift in these partitions; use --to`)
   const lines = table(rows, {
     TOPIC: 'topic',

@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { sum, unique } from '../../base/lists.js'
-import { calendarAdvice } from '../../config/amounts.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { timeHint } from '../../kafka-client/admin/beyond-end.js'
@@ -231,7 +230,7 @@ export async function alter(
 
 interface TruncateOptions extends Forceable {
   readonly partition?: readonly number[]
-  readonly before: LogPosition & { readonly text: string }
+  readonly before: LogPosition
 }
 
 export async function truncate(session: AdminSession, options: TruncateOptions, topic: string): Promise<void> {
@@ -239,8 +238,6 @@ export async function truncate(session: AdminSession, options: TruncateOptions, 
   const found = await changeableTopic(client, topic, options)
   const ranges = await listRanges(client, await getPartitions(client, [topic], options.partition))
   const { before } = options
-  const doubt = calendarAdvice(before.text)
-  if (doubt !== null) session.terminal.note(`Warning: --before ${before.text} counts minutes. To a reader, ${doubt}.`)
   const offset = 'offset' in before ? before.offset : 0
   const tooShort = ranges.find(({ end }) => offset > end)
   if (tooShort) {

@@ -4,6 +4,7 @@ import {
   credentials,
   deleteCredential,
   describeUnchanged,
+  expectNewUser,
   findOwnLockout,
   setPassword,
   sortForChange,
@@ -33,6 +34,11 @@ export async function set(
     )
   }
   const password = await readPassword(session.terminal)
+  if (password !== password.trim()) {
+    const doubt = 'the password begins or ends with a space, which is part of it'
+    if (!force) await expectNewUser(session.client, user, doubt)
+    session.terminal.note(`Note: ${doubt}.`)
+  }
   const mechanisms = SCRAM_MECHANISMS.filter(({ name }) => name === (options.mechanism ?? name))
   const rows = mechanisms.map(scram => ({ user, mechanism: scram.name, scram }))
   // Read before the change, because users who change their own password cannot log in again.
@@ -72,7 +78,6 @@ async function readPassword(terminal: Terminal): Promise<string> {
     ? await terminal.ask('Password:', true)
     : decodeText(await readAll(stdin, PASSWORD_BYTES_MAX), refusal).replace(/[\r\n]\s*$/, '')
   if (!/^[^\r\n]+$/.test(password)) throw usage('standard input must have the password, in one line')
-  if (password !== password.trim()) terminal.note('The password begins or ends with a space, which is part of it.')
   if (stdin.isTTY && (await terminal.ask('Password again:', true)) !== password) throw usage('the passwords differ')
   return password
 }

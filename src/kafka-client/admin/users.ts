@@ -11,7 +11,7 @@ import { sortedBy } from '../../base/lists.js'
 import { SCRAM_MECHANISMS, type ScramMechanism, textSalt } from '../../metadata/scram-keys.js'
 import { ROTATION_GUIDE } from '../../security/node-login.js'
 import type { Client } from '../client.js'
-import { checked, nullIfFailure, shellWord } from '../failure.js'
+import { checked, nullIfFailure, shellWord, usage } from '../failure.js'
 import { BROKER_LOGINS_REQUEST } from './registrations.js'
 
 export interface Credential {
@@ -124,4 +124,10 @@ export async function deleteCredential(client: Client, { user, mechanism }: Name
 async function alter(client: Client, user: string, changes: AlterUserScramCredentialsRequest, force: boolean) {
   const request = { ...changes, ...(force && FORCE_TAG.request) }
   await client.toController(`user '${user}'`, AlterUserScramCredentials, request, ({ results }) => results)
+}
+
+/** Refuses to replace a password with one that may be a mistake. `doubt` says why it may be. */
+export async function expectNewUser(client: Client, name: string, doubt: string): Promise<void> {
+  const mayExist = (await credentials(client).catch(nullIfFailure))?.some(({ user }) => user === name) ?? true
+  if (mayExist) throw usage(`nothing was changed: ${doubt}. To replace the password of ${name} with it, add --force`)
 }

@@ -93,7 +93,8 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
   const { keyColumn, timestampColumn, textColumns = [] } = options
   const isLiteral = options.columnDots === 'literal' && names.some(name => name.includes('.'))
   const paths = isLiteral ? undefined : recordPaths(names)
-  if (paths !== undefined) options.note('the columns are read as parts of the record, such as its key and its value')
+  if (paths !== undefined)
+    options.note('the columns are read as parts of the record, such as its key and its value', 'fact')
   const columns = (paths ?? valuePaths(names, options))
     .filter(({ name }) => options.columns?.includes(name) ?? true)
     .map(column => withType(column, names, options))

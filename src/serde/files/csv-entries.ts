@@ -129,7 +129,8 @@ class CsvReader {
     if (this.#isExport) {
       refuseColumnOptions(options)
       const added = names.filter((name, at) => name !== '' && !RECORD_COLUMNS.includes(smallNames[at]!))
-      if (added.length > 0) options.note(`these columns are no part of an export, and are ignored: ${listed(added)}`)
+      if (added.length > 0)
+        options.note(`these columns are no part of an export, and are ignored: ${listed(added)}`, 'fact')
       this.#rows = { read: cells => parseExportedRow(smallNames, cells) }
     } else {
       const mayMatter = width === 1 || options.schemaOf('value').schema !== null

@@ -6,8 +6,8 @@ export const ENTRY_BYTES_MAX = 64 * 1024 * 1024
 export const TOO_LARGE = 'the record is larger than 64 MiB'
 
 export type Chunks = AsyncIterable<Buffer> | Iterable<Buffer>
-/** Callback that tells the user what an input reader has guessed, or warns of suspicious input. */
-export type Note = (message: string) => void
+/** Tells the user that the input may mean something else than what is read. A 'fact' leaves no such doubt. */
+export type Note = (message: string, kind?: 'fact') => void
 
 /** The lines of one record in the input. They are parsed on demand, so that an import can skip invalid lines. */
 export interface InputEntry {

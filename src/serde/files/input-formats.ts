@@ -35,7 +35,7 @@ async function* linesOrExport(chunks: AsyncGenerator<Buffer>, options: InputOpti
     yield* chunks
   }
   const isExport = EXPORT_START.test(first.value.toString('latin1', 0, 256))
-  if (isExport) options.note('the input is read as exported records, with their keys, headers and times')
+  if (isExport) options.note('the input is read as exported records, with their keys, headers and times', 'fact')
   try {
     yield* isExport ? csvEntries(all(), options) : lineEntries(all(), options)
   } finally {

@@ -101,7 +101,7 @@ function isExport({ bytes, isInList }: Piece, note: Note): boolean | undefined {
   if (!isInList && /^\[\s*\{/.test(text)) note(`a list is read as one value. ${SPLIT_LIST}`)
   if (members === undefined) return false
   if (isExportedRecord(members)) {
-    note('the input is read as exported records, with their keys, headers and times')
+    note('the input is read as exported records, with their keys, headers and times', 'fact')
     return true
   }
   const doubt = doubtAboutValue(members)

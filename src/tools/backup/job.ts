@@ -95,7 +95,7 @@ export class BackupJob {
   async #prune(isStoreFull: boolean): Promise<boolean> {
     const { keep, wallTime, signal } = this.#options
     const plan = await planPrune(this.#store, keep?.ms ?? Infinity, wallTime(), signal, { isStoreFull })
-    if (keep !== undefined) expectMeant(keep, plan.expired, wallTime())
+    if (keep !== undefined) expectMeant(keep, plan.expired)
     await prune(this.#store, plan, signal)
     this.#events.onPruned?.(plan)
     return !isEmptyPlan(plan)

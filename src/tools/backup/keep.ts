@@ -4,7 +4,7 @@ import { Failure, Status } from '../../kafka-client/failure.js'
 import type { BackupName } from './format/keys.js'
 
 const HOUR_MS = 3_600_000
-/** The minimum age of "yesterday's" backup. It is under 24 hours, because a daily job may start early. */
+/** A shorter `--keep` deletes yesterday's backup. It is under 24 hours, because a daily job may start early. */
 const YESTERDAY_MS = 20 * HOUR_MS
 /** A `--keep` value in minutes up to this number, such as 6m, may have been meant as months. */
 const MONTHS_MAX = 120
@@ -16,15 +16,15 @@ export interface Keep {
 }
 
 /** Throws if `keep` is probably a mistake. `expired` are the backups that it would delete. */
-export function expectMeant({ ms, text }: Keep, expired: readonly BackupName[], nowMs: number): void {
+export function expectMeant({ ms, text }: Keep, expired: readonly BackupName[]): void {
   if (/^\d+$/.test(text)) {
     const units = ms < HOUR_MS ? `${ms}d for days, or ${ms}ms` : `${ms}ms`
     const advice = ms === 0 ? 'write 0ms to keep only the newest, or no --keep to keep all' : `write ${units}`
     throw new Failure(`--keep ${text} needs a unit; ${advice}`, Status.USAGE)
   }
   const advice = monthsAdvice({ ms, text })
-  if (advice !== null && expired.some(({ timeMs }) => nowMs - timeMs >= YESTERDAY_MS)) {
-    throw new Failure(`--keep ${text} would delete backups of earlier days, but ${advice}`, Status.USAGE)
+  if (advice !== null && expired.length > 0) {
+    throw new Failure(`--keep ${text} would delete backups, but ${advice}`, Status.USAGE)
   }
 }
 

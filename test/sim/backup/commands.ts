@@ -139,7 +139,7 @@ export class Commands {
     return this.#run('prune', { keep }, conditions, async ({ store, signal }) => {
       const parsed = parseKeep(keep.text)
       const plan = await planPrune(store, parsed.ms, wallTime(), signal)
-      expectMeant(parsed, plan.expired, wallTime())
+      expectMeant(parsed, plan.expired)
       await prune(store, plan, signal)
       return []
     })

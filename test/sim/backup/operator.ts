@@ -35,7 +35,7 @@ const KEEPS = [
   KEEP_SECOND,
   KEEP_SECOND,
   KEEP_DAY,
-  { text: '30m', meantMs: 30 * MINUTE_MS },
+  { text: '30min', meantMs: 30 * MINUTE_MS },
   { text: '7200000ms', meantMs: 2 * HOUR_MS },
 ]
 const MISTAKEN_KEEPS = [

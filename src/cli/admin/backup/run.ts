@@ -41,7 +41,7 @@ export async function run(session: AdminSession, options: Options, destination: 
   const similar = /^[a-z]+$/.test(destination) ? suggestion(destination, ['list', 'verify', 'prune']) : ''
   if (similar) throw usage(`for a folder of this name, write ./${destination}${similar}`)
   const advice = options.keep && monthsAdvice(options.keep)
-  if (advice) session.terminal.note(`Note: --keep ${options.keep!.text} is read as minutes. The ${advice}.`)
+  if (advice) session.terminal.note(`Note: --keep ${options.keep!.text} deletes no backup, because ${advice}.`)
   await withDestination(destination, async (store, signal) => {
     // Closing the client ends the requests in progress.
     signal.addEventListener('abort', () => session.client.close())

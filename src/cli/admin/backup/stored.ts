@@ -115,7 +115,7 @@ export function prune(
         throw isDamage(error) ? new Failure(`${error.message}. Nothing was deleted. ${FULL_REMEDY}`) : error
       },
     )
-    expectMeant(keep, plan.expired, wallTime())
+    expectMeant(keep, plan.expired)
     const { data, text, notes } = summarizePrune(plan)
     for (const note of notes) session.terminal.note(note)
     if (isEmptyPlan(plan)) {

@@ -38,6 +38,7 @@ export function addProduce(add: AddCommand, run: RunTask): void {
     )
     .option('--allow-expiry', "write records even if the topic's retention will delete them at once")
     .option('--allow-unknown-schemas', 'write undecoded schema ids from another cluster unchanged')
+    .option('--force', 'replace values in a compacted topic even if the input may mean something else')
     .option('--allow-unencrypted', 'write records unencrypted even if their schema has an encryption rule')
     .option('--dry-run', 'check all of the input, but write nothing')
   addCodecOptions(addImportOptions(withUnneededYes(command))).action(

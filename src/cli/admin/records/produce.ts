@@ -27,6 +27,7 @@ import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
+import { expectNoDoubt, mayReplaceValues, refusingDoubts } from './doubtful-input.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
 import { ImportedRecord, ImportProgress, lineText } from './import-progress.js'
 import { PartitionChooser } from './partition-chooser.js'
@@ -44,6 +45,7 @@ interface ProduceOptions extends CodecFlags, ImportFlags {
   readonly compression: CompressionType
   readonly tombstone?: boolean
   readonly dryRun?: boolean
+  readonly force?: boolean
 }
 
 /** One run of the command. */
@@ -134,6 +136,7 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
   const hasLimit = format !== 'lines' || (rules !== null && limitsSize(rules))
   const isReadTwice = isFile && mayExpire && hasLimit && !options.dryRun && !options.raw
+  const isReplacing = !options.force && (await mayReplaceValues(session.client, topic, rules))
   const storedBeforeMs = isFile ? Infinity : Date.now()
   const run = {
     session,
@@ -144,13 +147,14 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     partitions,
     codec,
     encoder,
-    reading,
+    reading: isReplacing ? { ...reading, note: refusingDoubts(name, note) } : reading,
     progress,
     cluster,
     storedBeforeMs,
-    reread: isReadTwice && isRedirected ? rereadable(fd) : null,
+    reread: (isReadTwice || isReplacing) && isRedirected ? rereadable(fd) : null,
   }
   if (options.tombstone) return writeTombstones(run, () => inputOf(run))
+  if (isReplacing && isFile && !options.raw) await expectNoDoubt(name, inputOf(run), reading)
   if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
   await (options.dryRun ? check(run) : write(run))
 }
@@ -301,7 +305,9 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           expectsSchema = false
           const subject = run.codec.subjectOf('value')
           const consequence = `so plain values stay as they are. ${OTHER_SUBJECT}`
-          run.reading.note(`the registry has no subject ${subject}, ${consequence}`)
+          // If the keys have a schema, they explain why the user has named a registry.
+          const kind = encoder.schemaOf('key') === null ? undefined : 'fact'
+          run.reading.note(`the registry has no subject ${subject}, ${consequence}`, kind)
         }
         const headers = given.headers.length === 0 ? added : given.headers.concat(added)
         const encoding = encoder.encode({ key: key ?? given.key, value: given.value, headers })
@@ -334,7 +340,7 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
     throw new Failure(`the input has no value for --key, so nothing was written. ${TOMBSTONE_HINT}`)
   }
   if (options.startLine !== undefined && !progress.hasStarted) {
-    run.reading.note(`the input has no records from line ${options.startLine.line} on`)
+    run.reading.note(`the input has no records from line ${options.startLine.line} on`, 'fact')
   }
 }
 

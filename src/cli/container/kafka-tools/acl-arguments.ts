@@ -59,13 +59,14 @@ export function principalsOf(args: ToolArguments, option: string): string[] {
 
 /**
  * Returns what --add or --remove applies to. Kafka's tool silently skips some arguments. If that only grants less, we
- * skip them too, with `warnings`, because published scripts rely on it. If it could let someone in, we throw Failure.
+ * skip them too, with `warnings`, because published scripts rely on it. If it could let someone in, or if the
+ * command removes ACLs, we throw Failure.
  */
 export function selectionsOf(args: ToolArguments): { selections: Selection[]; warnings: string[] } {
   checkRoles(args)
   const warnings: string[] = []
   const skip = (text: string, isDeny: boolean): [] => {
-    if (isDeny) throw usage(text)
+    if (isDeny || args.has('remove')) throw usage(text)
     warnings.push(`Warning: ${text}, so it is skipped.`)
     return []
   }

@@ -5,6 +5,7 @@ import {
   credentials,
   deleteCredential,
   describeUnchanged,
+  expectNewUser,
   findOwnLockout,
   setPassword,
   sortForChange,
@@ -69,14 +70,17 @@ function changeCredentials(user: string, changes: readonly ConfigChange[], force
     const lockout = force ? null : await findOwnLockout(client, deleted, [...before, ...rows])
     if (lockout !== null) throw new Failure(`nothing was changed: ${lockout}. If you mean it, add --force`)
 
+    if (steps.some(({ credential }) => /,\s*iterations=\d+$/.test(credential?.password ?? ''))) {
+      const doubt = 'all that follows password= is the password. Write the iterations before it'
+      if (!force) await expectNewUser(client, user, doubt)
+      terminal.note(`Warning: ${doubt}.`)
+    }
+
     for (const { step } of await sortForChange(client, rows)) {
       const { mechanism, credential } = step
       if (credential === null) {
         await deleteCredential(client, { user, mechanism: mechanism.name })
         continue
-      }
-      if (/,\s*iterations=\d+$/.test(credential.password)) {
-        terminal.note('Warning: all that follows password= is the password. Write the iterations before it.')
       }
       await setPassword(client, user, credential.password, mechanism, credential.iterations)
     }

@@ -101,7 +101,7 @@ test('a number that looks like a time is a time or is refused, and an offset bey
   await ok('topics create backlog -c retention.ms=-1')
   await kafka.produce('backlog', records)
   const reset = 'groups reset-offsets late --topic backlog -y'
-  assert.equal((await json(`${reset} --to 1700000001000`))[0].offset, 1)
+  assert.equal((await json(`${reset} --to 2023-11-14T22:13:21Z`))[0].offset, 1)
   assert.equal(await ok('consume backlog --from 1700000001000 --until 1700000002000'), '1\n')
   const refusals = {
     1700000001: /If you mean a time, write 2023-11-14T22:13:21.000Z/,

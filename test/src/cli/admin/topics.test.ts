@@ -31,7 +31,6 @@ test('nothing is deleted or added without consent', async () => {
     for (const input of ['n\n', '\n', '']) await fails(line, 1, /\[y\/N\] ottla: nothing was/, { input, isTTY: true })
     assert.match(await ok(`${line} --dry-run --yes`), /Dry run/)
   }
-  await fails('topics truncate kept --before 6m', 2, /^Warning: --before 6m counts minutes.*6min.*180d/)
   await fails('topics truncate kept --before 6min', 2, /^PARTITION/)
   await fails('topics delete kept kpet --yes', 1, /'kpet' does not exist/)
   await fails('topics truncate kept --before 1700000000000 --yes', 1, /ends at offset 5/)

@@ -32,6 +32,7 @@ for (const [keep, hours, advice] of [
   ['0', 1, /0 needs a unit/],
   ['2592000000', 721, /2592000000 needs a unit/],
   ['6m', 23, /write 6min, or days such as 180d/],
+  ['6m', 2, /write 6min/],
   [' 6 m ', 72, /write 6min/],
   ['1m15d', 400, /write 1min/],
 ] as const) {
@@ -44,7 +45,7 @@ for (const [keep, hours, advice] of [
 }
 
 test('the clear spellings of --keep delete what is older', async () => {
-  const hoursByKeep = { '30d': 721, '30m': 2, '6min': 72, '30ms': 72, '1h30m': 72, '1440m': 72 }
+  const hoursByKeep = { '30d': 721, '30min': 2, '6min': 72, '30ms': 72, '1h30m': 72, '1440m': 72 }
   for (const [keep, hours] of Object.entries(hoursByKeep)) {
     const { count, run } = setUp()
     await run(0)

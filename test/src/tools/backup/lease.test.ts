@@ -113,21 +113,20 @@ test('a mark is committed in parts, ignores deleted topics, and is found only fo
   assert.deepEqual(states, ['found', 'missing', 'unknown'])
 })
 
-test('--keep is refused if it looks like days without a unit, or like months and would delete yesterday', () => {
+test('--keep is refused if it looks like days without a unit, or like months and would delete a backup', () => {
   const yesterday = 20 * HOUR_MS
-  for (const [text, ms, ageMs, message] of [
-    ['0', 0, 0, /write 0ms to keep only the newest/],
-    ['6m', 6 * MINUTE_MS, yesterday, /would delete backups of earlier days/],
-    ['6m', 6 * MINUTE_MS, yesterday - 1, /^meant$/],
-    ['121m', 121 * MINUTE_MS, yesterday, /earlier days/],
-    ['1200m', yesterday, yesterday, /^meant$/],
-    ['1d120m', 26 * HOUR_MS, 2 * yesterday, /earlier days/],
-    ['1d121m', 26 * HOUR_MS + MINUTE_MS, 2 * yesterday, /^meant$/],
-    ['1h6m', 66 * MINUTE_MS, yesterday, /^meant$/],
+  for (const [text, ms, message] of [
+    ['0', 0, /write 0ms to keep only the newest/],
+    ['6m', 6 * MINUTE_MS, /would delete backups/],
+    ['121m', 121 * MINUTE_MS, /would delete backups/],
+    ['1200m', yesterday, /^meant$/],
+    ['1d120m', 26 * HOUR_MS, /would delete backups/],
+    ['1d121m', 26 * HOUR_MS + MINUTE_MS, /^meant$/],
+    ['1h6m', 66 * MINUTE_MS, /^meant$/],
   ] as const) {
     assert.throws(
       () => {
-        expectMeant({ text, ms }, [{ key: '', id: '', timeMs: 0 }], ageMs)
+        expectMeant({ text, ms }, [{ key: '', id: '', timeMs: 0 }])
         throw new Error('meant')
       },
       { message },

@@ -130,5 +130,4 @@ test('--key without any value fails, but empty input alone does not', async () =
   await create('avro')
   for (const input of ['', '\n']) await fails(`produce avro -k 50 ${registry}`, 1, /no value.*--tombstone/, { input })
   assert.equal(await ok(`produce avro ${registry}`), 'Wrote 0 records to avro.\n')
-  assert.match((await run('produce avro -k 50', { input: '\n' })).stderr, /an empty value does not delete its key/)
 })

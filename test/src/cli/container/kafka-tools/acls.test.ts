@@ -87,6 +87,13 @@ test('a resource that Kafka skips silently gets a warning', async () => {
   )
 })
 
+test('--remove deletes nothing if it would skip an argument', async () => {
+  await acls('--add --deny-principal User:al --topic t')
+  const { code, stderr } = await acls('--remove --deny-principal User:al --allow-host 10.0.0.1 --topic t --force')
+  assert.match(stderr, /--allow-host needs --allow-principal/)
+  assert.deepEqual({ code, acls: await stored() }, { code: 1, acls: ['User:al topic t literal deny all *'] })
+})
+
 test('--remove asks first, and fails without a terminal', async () => {
   await acls(`--add ${READ}`)
   const question = `Are you sure you want to remove ACLs: \n \t${ENTRY}\n from resource filter \`${PATTERN}\`? (y/n)\n`

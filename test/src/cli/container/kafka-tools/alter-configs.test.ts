@@ -110,3 +110,11 @@ test('a missing topic fails at once, and an unknown broker config gets a warning
     /^Warning: log\.retention\.mss has no effect/,
   )
 })
+
+test('a password that may contain the iterations replaces no other, except with --force', async () => {
+  await configs('--alter --user ed --add-config SCRAM-SHA-256=[iterations=5000,password=x]')
+  const line = '--alter --user ed --add-config SCRAM-SHA-256=[password=x,iterations=8192]'
+  assert.match((await configs(line)).stderr, /nothing was changed: all that follows password=.*--force/)
+  assert.match(await described('--user ed'), /5000/)
+  assert.equal((await configs(`${line} --force`)).code, 0)
+})
