@@ -12,6 +12,7 @@ import { createReplacement, type EntryKind } from '#storage/system/node-modes.js
 import { withMethods } from '../base/objects.js'
 
 const PUBLIC_MODE = 0o644
+const DESCRIPTOR_PATH = /^\/(dev\/std(in|out|err)|(dev|proc\/.+)\/fd\/\d+)$/
 
 /**
  * Creates or replaces a file, and its missing folders. A reader or a crash finds either the old or the new content, and
@@ -20,10 +21,8 @@ const PUBLIC_MODE = 0o644
  * A 'public' file, such as a certificate, is for everybody who can enter its folder.
  */
 export function writeDurableFile(given: string, text: string, kind: EntryKind | 'public' = 'top'): void {
-  const existing = fs.statSync(given, { throwIfNoEntry: false })
-  // A rename would replace a pipe or a device such as /dev/stdout, instead of writing to it.
-  if (existing?.isFile() === false) return void fs.writeFileSync(given, text)
-  const path = existing === undefined ? resolve(given) : fs.realpathSync(given)
+  if (appendToStream(given, text)) return
+  const path = fs.existsSync(given) ? fs.realpathSync(given) : resolve(given)
   const folder = dirname(path)
   const disk = nodeDisk()
   const makeDirectory = () => makeFolders(folder, kind === 'secret' ? kind : 'top')
@@ -44,6 +43,35 @@ export function writeDurableFile(given: string, text: string, kind: EntryKind | 
     fs.rmSync(temporary, { force: true })
   }
   disk.syncDirectory(folder)
+}
+
+/**
+ * Writes to a path that names a stream: a pipe, a device, or a file that is already open, as /dev/stdout is after
+ * `>> log`. Truncating or replacing it would destroy what others have written. Returns false for any other path.
+ */
+function appendToStream(path: string, text: string): boolean {
+  const stats = fs.statSync(path, { bigint: true, throwIfNoEntry: false })
+  // A second descriptor of a file would have its own position, and a socket cannot be opened again.
+  const descriptor = stats?.isFile() || stats?.isSocket() ? findWriter(stats) : undefined
+  if (descriptor !== undefined) {
+    writeWhole(descriptor, Buffer.from(text))
+    if (stats!.isFile()) syncOpenFile(descriptor)
+  } else if (stats?.isFile() === false || DESCRIPTOR_PATH.test(resolve(path))) fs.appendFileSync(path, text)
+  else return false
+  return true
+}
+
+/** Finds a descriptor with which this process can write to a file. */
+function findWriter({ dev, ino }: fs.BigIntStats): number | undefined {
+  return (fs.existsSync('/dev/fd') ? fs.readdirSync('/dev/fd').map(Number) : [1, 2]).find(descriptor => {
+    try {
+      const open = fs.fstatSync(descriptor, { bigint: true })
+      return open.dev === dev && open.ino === ino && fs.writeSync(descriptor, '') === 0
+    } catch {
+      // The descriptor is closed, or open only for reading.
+      return false
+    }
+  })
 }
 
 /** Removes a file, if it exists. */

@@ -122,3 +122,48 @@ test('a saved plan is synced with its folder', onLinux, async context => {
   await commandsFor(kafka).ok(`cluster balance --dry-run --save-plan ${join(folder, 'plan.json')}`)
   assert.deepEqual(synced, ['plan.json', '.'])
 })
+
+for (const name of ['/dev/fd/N', '/proc/self/fd/N', 'a link']) {
+  test(`${name} to a file that is open for appending keeps the file and its content`, onLinux, context => {
+    const folder = scratchFolder(context)
+    const [file, link] = [join(folder, 'log'), join(folder, 'link')]
+    fs.writeFileSync(file, 'before\n')
+    const descriptor = fs.openSync(file, 'a')
+    context.after(() => fs.closeSync(descriptor))
+    fs.symlinkSync(`/dev/fd/${descriptor}`, link)
+    writeDurableFile(name === 'a link' ? link : name.replace('N', String(descriptor)), 'plan\n')
+    fs.writeSync(descriptor, 'after\n')
+    assert.equal(fs.readFileSync(file, 'utf8'), 'before\nplan\nafter\n')
+  })
+}
+
+for (const path of ['/dev/stdout', 'FILE']) {
+  for (const redirection of ['>', '>>']) {
+    test(`writing to ${path} with ${redirection} FILE keeps the order of all output`, onLinux, context => {
+      const file = join(scratchFolder(context), 'log')
+      const module = import.meta.resolve('#src/cli/durable-file.js')
+      const script = `import('${module}').then(one => one.writeDurableFile(process.argv[1], 'plan '))`
+      const line = `{ printf 'before '; "$0" -e "$1" "$2"; printf after; } ${redirection} "$3"`
+      spawnSync('sh', ['-c', line, process.execPath, script, path.replace('FILE', file), file])
+      assert.equal(fs.readFileSync(file, 'utf8'), 'before plan after')
+    })
+  }
+}
+
+test('a file that is open only for reading is replaced', onLinux, context => {
+  const file = join(scratchFolder(context), 'plan')
+  fs.writeFileSync(file, 'old')
+  const descriptor = fs.openSync(file, 'r')
+  context.after(() => fs.closeSync(descriptor))
+  writeDurableFile(file, 'new')
+  assert.equal(fs.readFileSync(file, 'utf8'), 'new')
+})
+
+test('a descriptor that this process cannot write to is appended to, not replaced', onLinux, context => {
+  const file = join(scratchFolder(context), 'log')
+  fs.writeFileSync(file, 'before ')
+  const descriptor = fs.openSync(file, 'r')
+  context.after(() => fs.closeSync(descriptor))
+  writeDurableFile(`/proc/${process.pid}/fd/${descriptor}`, 'plan')
+  assert.equal(fs.readFileSync(descriptor, 'utf8'), 'before plan')
+})
