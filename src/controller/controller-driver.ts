@@ -15,6 +15,7 @@ import {
 import { metadataAllows } from '../metadata/metadata-version.js'
 import type { PublishedWait } from '../metadata/publisher.js'
 import type { MetadataRecord } from '../metadata/record.js'
+import { unmarkedPastRecords } from '../metadata/seed-marks.js'
 import type { MetadataState } from '../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../metadata/state/partition-state.js'
 import { type Parkable, ParkingPlace } from '../runtime/parked.js'
@@ -217,7 +218,7 @@ export class ControllerDriver implements MetadataLogListener, ControllerRequests
       !state.configs.of(ResourceType.BROKER, '').has('min.insync.replicas')
     if (isNew) records.push(...activationRecords(log.bootstrapRecords(), minIsr))
     else if (lacksMinIsr) records.push(minIsrDefaultRecord(minIsr))
-    return records
+    return [...records, ...unmarkedPastRecords(state)]
   }
 
   #execute(controller: Controller, request: Request): void {

@@ -13,6 +13,7 @@ import {
 } from '../controller/configs/alter-configs.js'
 import type { ControllerRequests } from '../controller/controller-driver.js'
 import { ResourceType } from '../metadata/image.js'
+import { SEED_MARKS, seedMarkRecord } from '../metadata/seed-marks.js'
 import { handler } from '../request/handler.js'
 import { DENIALS, type Permissions } from '../security/acl/authorizer.js'
 import { applyLoggerOperations, type BrokerLoggers, loggerProblem } from './support/broker-loggers.js'
@@ -30,7 +31,8 @@ export interface IncrementalAlterConfigsServices {
  * Behaviour: the controller sets, deletes, appends to or subtracts from dynamic options of topics, brokers, the
  *            cluster, groups and client metrics subscriptions. The changes are in effect when the response arrives.
  *            Logger levels are set on this node only, and last until it restarts. Each resource succeeds or fails
- *            alone. A resource that the request names twice fails.
+ *            alone. A resource that the request names twice fails. On a controller listener, the logger resource
+ *            `ottla.seed` stores the marks of seeds.
  * Needs:     ALTER_CONFIGS on the topic or group, and on the cluster for other resources. Loggers on a controller
  *            listener need CLUSTER_ACTION instead.
  * Versions:  1 flexible.
@@ -55,10 +57,15 @@ export const incrementalAlterConfigs = handler(
     const duplicates = duplicatesIn(loggerResources.map(({ resourceName }) => resourceName))
     for (const resource of loggerResources) {
       const { resourceType, resourceName, configs } = resource
+      const isMarks = listenerKind === 'controller' && resourceName === SEED_MARKS.resourceName
       const problem = duplicates.has(resourceName)
         ? { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: DUPLICATE_RESOURCE }
-        : (loggerDenial(permissions, listenerKind) ?? loggerProblem(loggers, brokerId, resourceName, configs))
-      if (problem === null && !validateOnly) applyLoggerOperations(loggers, configs)
+        : (loggerDenial(permissions, listenerKind) ??
+          (isMarks ? null : loggerProblem(loggers, brokerId, resourceName, configs)))
+      if (problem === null && !validateOnly) {
+        if (isMarks) await controller.run(() => ({ records: configs.map(seedMarkRecord), response: undefined }))
+        else applyLoggerOperations(loggers, configs)
+      }
       results.set(resource, { ...(problem ?? NO_ERROR), resourceType, resourceName })
     }
     return { throttleTimeMs: 0, responses: resources.map(resource => results.get(resource)!) }

@@ -33,7 +33,9 @@ export class NodeServers {
   readonly registry = (): RegistryAccess | null => {
     const server = this.#registry
     const caller = { principal: ANONYMOUS, permissions: ALL_PERMISSIONS }
-    return server && { request: (method, path, body) => server.call(caller, method, path, body) }
+    return (
+      server && { url: this.#registryUrl, request: (method, path, body) => server.call(caller, method, path, body) }
+    )
   }
 
   /** Starts the configured servers. On failure, it closes them all and rejects with a message for the user. */

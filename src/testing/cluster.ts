@@ -159,7 +159,7 @@ export class Cluster {
     if (this.#kept === null) await this.#create(brokers ?? 3)
     else await this.#reopen(this.#kept)
     await this.#security.store(this.#nodeSet.running())
-    await applySeed(this.#seed, this.#nodeSet.running, this.#registry)
+    for (const difference of await applySeed(this.#seed, this.#nodeSet.running, this.#registry)) warn(difference)
     this.#controls.lifecycle.saveInitial()
     this.#seeded.resolve()
     return withCheck(Object.assign(this, this.#controls.forClusters), this.#controls)

@@ -126,7 +126,7 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     await servers.start({ config, logger, broker: () => own.broker }, own.controls.forHttp(own.controls.forTests))
     await own.start()
     await security.store([own.broker])
-    await applySeed(seed, () => own.running(), servers.registry)
+    for (const difference of await applySeed(seed, () => own.running(), servers.registry)) warn(difference)
     own.controls.lifecycle.saveInitial()
     servers.ready()
     logger.info({}, readyLine(own.broker, now() - startedAt))

@@ -176,7 +176,7 @@ console:
   # Refuses all changes.
   readOnly: false
 
-# Topics, users, ACLs, schemas and records that each node applies at its start (docs/testing/seed.md).
+# Topics, users, ACLs, schemas and records that the nodes create. They change nothing that exists (docs/testing/seed.md).
 seed:
   # The seed as a map, or as text from --set-file seed.content=seed.yaml. The chart stores it in a Secret.
   content:

@@ -61,7 +61,7 @@ export function createAcls(
         throw new ApiError(ErrorCode.UNKNOWN_SERVER_ERROR)
       }
       const problem = aclProblem(acl) ?? hostProblem(host, image.features.metadataVersion)
-      if (problem === null && !exists(image.acls, acl)) created.set(JSON.stringify(acl), acl)
+      if (problem === null && !hasAcl(image.acls, acl)) created.set(JSON.stringify(acl), acl)
       if (created.size > USER_RECORDS_MAX) throw batchTooLargeError()
       return problem ?? itemError(ErrorCode.NONE, '')
     })
@@ -72,7 +72,7 @@ export function createAcls(
   }
 }
 
-function exists({ index }: AclsImage, acl: NewAcl): boolean {
+export function hasAcl({ index }: AclsImage, acl: NewAcl): boolean {
   const pattern = index.pattern(acl.resourceType, acl.patternType, acl.resourceName)
   return (pattern?.get(subjectOf(acl.principal, acl.host)) ?? []).some(
     other =>

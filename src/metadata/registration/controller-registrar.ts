@@ -9,6 +9,7 @@ import type { MetadataDelta, MetadataSubscriber } from '../delta.js'
 import { DEMOTION_FEATURE } from '../demotion.js'
 import type { MetadataImage } from '../image.js'
 import { METADATA_VERSION, metadataAllows } from '../metadata-version.js'
+import { SEED_FEATURE } from '../seed-marks.js'
 import { registeredFeatures } from '../supported-features.js'
 import { NO_AUTHORIZER_FEATURE } from './authorizer-feature.js'
 import { COPY_FEATURE } from './copy-feature.js'
@@ -117,6 +118,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
           ...registeredFeatures(),
           COPY_FEATURE,
           DEMOTION_FEATURE,
+          SEED_FEATURE,
           ...(refusesAcls ? [NO_AUTHORIZER_FEATURE] : []),
         ],
       }

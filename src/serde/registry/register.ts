@@ -55,17 +55,18 @@ export async function registerSchema(
   return all.at(-1)!
 }
 
-/** Looks up the id of a schema in a subject, first as written and then normalized. */
-export async function registeredId(
+/** Looks up a schema in a subject, first as written and then normalized. */
+export async function findSchema(
   registry: RegistryAccess,
   subject: string,
   texts: SchemaTexts,
-): Promise<number | undefined> {
+): Promise<Registered | null> {
   const found = await walk(subject, texts, false, async ({ subject, request }) => {
     const find = (normalize: boolean) => request && findVersion(registry, subject, { ...request, normalize })
     return (await find(false)) ?? (await find(true)) ?? { id: undefined, version: null }
   })
-  return found.at(-1)!.id
+  const last = found.at(-1)!
+  return last.id === undefined ? null : last
 }
 
 /**

@@ -67,6 +67,8 @@ export function inContextOf(parent: string, subject: string): string {
 
 /** A client for a local or remote registry's Confluent REST API. It acts with one user's permissions. */
 export interface RegistryAccess {
+  /** The address of a node's own registry, for commands that a message suggests. */
+  readonly url?: string | null
   /**
    * Sends a request. `path` is URL-encoded and may have a query. Any JSON response is returned, even with an error
    * status. Rejects with HttpError if no JSON response arrives.

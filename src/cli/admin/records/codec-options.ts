@@ -4,7 +4,7 @@ import { Failure, usage } from '../../../kafka-client/failure.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { type PartChoice, RecordCodec } from '../../../serde/record-codec.js'
 import { refusesEncoding } from '../../../serde/registry/encryption.js'
-import { registeredId } from '../../../serde/registry/register.js'
+import { findSchema } from '../../../serde/registry/register.js'
 import { nullFor } from '../../../serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '../../../serde/registry/schema-lookup.js'
 import { listVersions } from '../../../serde/registry/subjects.js'
@@ -78,7 +78,7 @@ export async function openWritingCodec(session: AdminSession, flags: CodecFlags,
       )
     }
     if (registry === null || file === undefined) continue
-    const schemaId = await registeredId(registry, subject, file)
+    const schemaId = (await findSchema(registry, subject, file))?.id
     if (schemaId === undefined && (await listVersions(registry, subject, false).catch(nullFor(404)))?.length) {
       const path = flags[`${part}Schema`]
       throw new Failure(

@@ -28,7 +28,7 @@ export async function createTopics(operation: Operation, topics: readonly InputT
 }
 
 /** Reports an existing topic that has more partitions than requested, or a different replication factor. */
-export function conflictOf({ image }: Operation, { name, partitions, replicationFactor }: InputTopic): string | null {
+function conflictOf({ image }: Operation, { name, partitions, replicationFactor }: InputTopic): string | null {
   const existing = image.topics.byName(name)?.partitions
   if (existing === undefined) return null
   if (existing.length > (partitions ?? Infinity))

@@ -7,7 +7,7 @@ import { createTopics } from './create-topics.js'
 import type { DataControls, WaitOptions } from './data-types.js'
 import { ENCODING_FIELDS, type GivenOptions, hasAny, NO_SCHEMAS, OVER_HTTP, WRITING_FIELDS } from './encoding-input.js'
 import { evict } from './evict.js'
-import { configureGroups, parseGroupId } from './group-config.js'
+import { configureGroup, parseGroupId } from './group-config.js'
 import { groupOffsets } from './group-offsets.js'
 import { groupStable } from './group-stable.js'
 import { Operation, type OperationLimits } from './operation.js'
@@ -131,7 +131,7 @@ function groupControls(begin: Begin): Omit<DataControls, 'createTopics' | 'produ
     async configureGroup(name, config, options = {}) {
       const operation = begin(`configureGroup('${shownGroup(name)}')`, options, [], WRITE_MS)
       const group = { name, config: parseConfig('group', config, at('config')), place: new Place([]) }
-      await operation.run(() => configureGroups(operation, [group], 'apply'))
+      await operation.run(() => configureGroup(operation, group))
     },
   }
 }

@@ -1,6 +1,6 @@
 import type { Place } from '../../../base/place.js'
 import { ResourceType } from '../../../metadata/image.js'
-import { type Mode, setConfig } from './create-topics.js'
+import { setConfig } from './create-topics.js'
 import type { Operation } from './operation.js'
 import { type InputTopic, parseConfig } from './topic-input.js'
 
@@ -25,11 +25,8 @@ export function parseGroups(given: unknown, place: Place): InputGroup[] {
   })
 }
 
-/** Sets group configs. The groups need not exist. In the mode 'apply', it waits until the nodes have the configs. */
-export async function configureGroups(operation: Operation, groups: readonly InputGroup[], mode: Mode): Promise<void> {
-  for (const group of groups) {
-    await operation.retry(() => setConfig(operation, ResourceType.GROUP, group, mode))
-    operation.restartTimeout()
-  }
-  if (mode === 'apply' && groups.length > 0) await operation.catchUp()
+/** Sets the configs of a group, which need not exist, and waits until the nodes have them. */
+export async function configureGroup(operation: Operation, group: InputGroup): Promise<void> {
+  await operation.retry(() => setConfig(operation, ResourceType.GROUP, group, 'apply'))
+  await operation.catchUp()
 }

@@ -44,40 +44,41 @@ export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed
     if (foreign !== undefined && subjects.size > 0) throw input.place.at(foreign.index).error(FOREIGN_ID)
     topics.push(new SeedTopic(input, await readChoices(input.options, input.optionsPlace, folder), subjects))
   }
-  const encodeAll = async (writerOf: WriterOf): Promise<TopicRecords[]> => {
+  const encodeAll = async (some: readonly SeedTopic[], writerOf: WriterOf): Promise<TopicRecords[]> => {
     const encoded: TopicRecords[] = []
-    for (const topic of topics) encoded.push(await topic.encode(writerOf))
+    for (const topic of some) encoded.push(await topic.encode(writerOf))
     return encoded
   }
-  const used = new Set<SeedVersion>()
-  const records = await encodeAll(version => {
-    used.add(version)
-    return { schemaId: PLACEHOLDER_ID, schema: version.file.schema }
-  })
+  const records = await encodeAll(topics, version => ({ schemaId: PLACEHOLDER_ID, schema: version.file.schema }))
   if (schemas === undefined) return { ...seed, records, schemas: null }
-  const register: SeedSchemas['register'] = async (operation, registry) => {
+  const register: SeedSchemas['register'] = async (operation, registry, history) => {
     const retrying = retryingRegistry(operation, registry)!
     const request: RegistryAccess['request'] = (...call) =>
       retrying.request(...call).finally(() => operation.restartTimeout())
-    const registered = await registerSubjects({ request }, subjects)
+    const registered = await registerSubjects({ ...registry(), request }, subjects, history)
+    const ready = topics.filter(({ used }) => [...used].every(version => registered.has(version)))
     // A version may have inherited an encryption rule from an earlier version, or from a config of the registry.
     const encrypted = new Map<SeedVersion, ParsedSchema>()
-    for (const version of used) {
+    for (const version of new Set(ready.flatMap(({ used }) => [...used]))) {
       const schema = await lookupIn({ request }).byId(registered.get(version)!.id, version.subject)
       if (refusesEncoding(schema)) encrypted.set(version, schema)
     }
-    return encodeAll(version => ({
+    return encodeAll(ready, version => ({
       schemaId: registered.get(version)!.id,
       schema: encrypted.get(version) ?? version.file.schema,
     }))
   }
-  return { ...seed, records, schemas: { register, topics: topics.filter(each => each.hasIds).map(each => each.name) } }
+  return {
+    ...seed,
+    records,
+    schemas: { register, topics: topics.filter(each => each.used.size > 0).map(each => each.name) },
+  }
 }
 
 /** Encodes the seed's records for one topic, and chooses the schema version for each key and value. */
 class SeedTopic {
-  /** Whether any encoded record has a schema id. */
-  hasIds = false
+  /** The schema versions of the encoded records. */
+  readonly used = new Set<SeedVersion>()
   readonly #input: SeedRecords
   readonly #choices: Choices
   readonly #subjects: SeedSubjects
@@ -109,7 +110,7 @@ class SeedTopic {
         if (choice === null && part === 'value' && this.#subjects.has(this.name)) throw misnamedSubject(this.name)
         return { input, choice }
       }
-      this.hasIds = true
+      this.used.add(version)
       const { schemaId, schema } = writerOf(version)
       const choice = known[part].get(version) ?? { schema, schemaId, message: chosen?.message }
       known[part].set(version, choice)

@@ -5,11 +5,12 @@ import { listed, type Place, suggestion } from '../../../base/place.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
 import type { ResolvedReference } from '../../../serde/formats/format.js'
 import { readInherited, writeLevel } from '../../../serde/registry/levels.js'
-import { findVersion, register, registerSchema } from '../../../serde/registry/register.js'
-import type { RegistryAccess } from '../../../serde/registry/registry-calls.js'
-import { readLevel } from '../../../serde/registry/subjects.js'
+import { findSchema, findVersion, register, registerSchema } from '../../../serde/registry/register.js'
+import { nullFor, type RegistryAccess } from '../../../serde/registry/registry-calls.js'
+import { listVersions, readLevel } from '../../../serde/registry/subjects.js'
 import type { Registered } from '../../../serde/registry/types.js'
 import type { SchemaFile } from '../../../serde/schema-files.js'
+import { DELETED, markOf, type SeedHistory } from '../seed/seed-history.js'
 import { unwrapped } from './js-values.js'
 import { detailsOf, readSchema, SCHEMA_FIELDS, type SchemaFields } from './schema-input.js'
 
@@ -30,6 +31,7 @@ export interface SeedSubject {
 
 export type SeedSubjects = ReadonlyMap<string, SeedSubject>
 
+const FROM_FILE = 'To apply the seed, run with a file of that schema'
 const VERSION_FIELDS = [...SCHEMA_FIELDS, 'references'] as const
 
 /** Reads and parses all schemas. Relative paths begin at `folder`. Rejects with TypeError. */
@@ -88,32 +90,55 @@ function textsOf(named: NonNullable<SeedVersion['named']>): ResolvedReference[] 
   return [...new Map(all.map(reference => [reference.name, reference])).values()]
 }
 
-/** Registers the missing schemas, and returns each version's id. Rejects with TypeError if the registry refuses one. */
+/**
+ * Registers the schemas that no seed has had before, and returns the id of each version that the registry now has.
+ * Rejects with TypeError if the registry refuses one.
+ */
 export async function registerSubjects(
   registry: RegistryAccess,
   subjects: SeedSubjects,
+  history: Pick<SeedHistory, 'has' | 'add' | 'report'>,
 ): Promise<ReadonlyMap<SeedVersion, Registered>> {
   const registered = new Map<SeedVersion, Registered>()
-  const registerVersion = async ({ subject, file, named }: SeedVersion): Promise<Registered> => {
-    if (named === null) return registerSchema(registry, subject, file)
+  const lookUp = async ({ subject, file, named }: SeedVersion, mayAdd: boolean): Promise<Registered | null> => {
+    if (named === null && mayAdd) return registerSchema(registry, subject, file)
+    if (named === null) return findSchema(registry, subject, file)
+    if (!named.every(({ target }) => registered.has(target))) return null
     const references = named.map(({ name, target }) => {
       return { name, subject: target.subject, version: registered.get(target)!.version! }
     })
     const request = { type: file.type, schema: file.text, references }
-    return (await findVersion(registry, subject, request)) ?? register(registry, subject, request)
+    return (await findVersion(registry, subject, request)) ?? (mayAdd ? register(registry, subject, request) : null)
   }
+  const marks: string[] = []
+  const address = ['--registry', registry.url ?? 'URL']
   for (const [subject, { level, versions, place }] of subjects) {
-    // Set the compatibility level first, because it decides which versions may follow each other.
-    if (level !== null) await refusedAt(place, setLevel(registry, subject, level))
-    for (const version of versions) registered.set(version, await refusedAt(version.place, registerVersion(version)))
+    // The compatibility level comes first, because it decides which versions may follow each other.
+    const hasLevel = level === null || (await refusedAt(place, createLevel(registry, subject, level)))
+    const command = ['schemas', 'level', subject, '--set', `${level}`, ...address]
+    if (!hasLevel) history.report(place, 'the subject keeps its compatibility level, and gets no new version', command)
+    for (const version of versions) {
+      const mark = markOf('schema', subject, version.file.text, ...version.file.references.map(({ text }) => text))
+      const isOld = history.has(mark)
+      const found = await refusedAt(version.place, lookUp(version, hasLevel && !isOld))
+      if (found !== null || isOld) marks.push(mark)
+      if (found !== null) registered.set(version, found)
+      else if (hasLevel)
+        history.report(version.place, DELETED, ['schemas', 'register', subject, 'FILE', ...address], FROM_FILE)
+    }
   }
+  await history.add(marks)
   return registered
 }
 
-async function setLevel(registry: RegistryAccess, subject: string, compatibility: string): Promise<void> {
+/** Gives a subject without versions and without a level this one. Returns whether the subject has it now. */
+async function createLevel(registry: RegistryAccess, subject: string, compatibility: string): Promise<boolean> {
+  // Read the versions first, because another node with this seed sets the level before it registers a version.
+  const isNew = (await listVersions(registry, subject, false).catch(nullFor(404))) === null
   const { level, isInherited } = await readLevel(registry, subject)
-  if (!isInherited && level === compatibility) return
+  if (!isNew || !isInherited) return level === compatibility
   await writeLevel(registry, subject, compatibility, await readInherited(registry, subject))
+  return true
 }
 
 function refusedAt<T>(place: Place, work: Promise<T>): Promise<T> {

@@ -1,22 +1,26 @@
 import { TimeoutError } from '../../../base/errors.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
+import type { ConfigMap } from '../../../config/layers.js'
 import { validateTopicConfigs } from '../../../config/resource-checks.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
+import { isSystemTopic } from '../../../controller/internal-topics.js'
 import type { ImportWarning } from '../../../kafka-client/imports/import-check.js'
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted, printable } from '../../../runtime/text.js'
 import { checkRecords } from '../data/batches.js'
-import { applyTopics, checkTopics, conflictOf, existingTopic, type Mode, setConfig } from '../data/create-topics.js'
+import { applyTopics, checkTopics, existingTopic, type Mode } from '../data/create-topics.js'
 import type { SchemaSupport } from '../data/encoding-input.js'
-import { configureGroups } from '../data/group-config.js'
 import { NotYet, Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'
 import { findWarnings } from '../data/record-warnings.js'
+import type { InputTopic } from '../data/topic-input.js'
 import type { Seed } from './seed.js'
 import { applyAccess, checkAccess } from './seed-access.js'
-import { needsRecords, writeRecords } from './seed-records.js'
+import { compareTopic, createConfigs } from './seed-configs.js'
+import { SeedHistory, warn } from './seed-history.js'
+import { markRecords, needsRecords, writeRecords } from './seed-records.js'
 
 export interface SeedTimeouts {
   /** The timeout for each step of applying a seed, such as waiting until enough brokers have started. */
@@ -28,54 +32,81 @@ export interface SeedTimeouts {
 const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
 
 /**
- * Validates a seed against the running cluster, then adds what is missing. Every step is idempotent, even if several
- * nodes run it at once. An invalid seed rejects with TypeError before anything changes. Only an incompatible schema is
- * detected later, during registration; by then, other schemas may have been registered.
+ * Validates a seed against the running cluster, then creates what is missing. It changes nothing that exists, and of
+ * what was deleted it brings back only topics. Resolves with the differences that remain, which it has logged.
+ *
+ * Every step is idempotent, even if several nodes run it at once. An invalid seed rejects with TypeError before
+ * anything changes. Only an incompatible schema is detected later, during registration; by then, other schemas
+ * may have been registered.
  */
 export async function applySeed(
   seed: Seed,
   brokers: () => readonly Broker[],
   registry: SchemaSupport['registry'],
   timeouts = TIMEOUTS,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { topics, groups, config, users, acls } = seed
-  if (topics.length + groups.length + config.size + users.length + acls.length === 0 && !seed.schemas) return
+  if (topics.length + groups.length + config.size + users.length + acls.length === 0 && !seed.schemas) return []
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
-  await begin(timeouts.stepMs).run(async operation => {
+  return await begin(timeouts.stepMs).run(async operation => {
     // Skip the seed on a controller-only node. It cannot log in to the brokers, and waiting for them could deadlock,
     // because they may be waiting for this node to become ready.
     if (operation.nodes.every(node => node.parts!.broker === null)) {
-      return warn(operation, 'this node ignores the seed: only nodes with the role broker apply it')
+      warn(operation, 'this node ignores the seed: only nodes with the role broker apply it')
+      return []
     }
     await operation.catchUp()
-    let missing = await missingRecords(begin(timeouts.leadersMs), seed.records)
-    await check(operation, seed, missing)
-    if (seed.schemas !== null) {
-      const records = await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry)
-      // Recheck which records are missing, now that they contain their real schema ids. A partly written seed is
-      // recognized by a hash of the encoded records, and the ids change that hash.
-      missing = await missingRecords(begin(timeouts.leadersMs), records)
-      operation.restartTimeout()
+    const history = new SeedHistory(operation)
+    await history.open()
+    // A cluster-wide config would change the topics that exist, and could shorten their retention.
+    const isEmpty = [...operation.image.topics.all()].every(({ name }) => isSystemTopic(name, operation.config))
+    const createAllConfigs = async (mode: Mode): Promise<ConfigMap> => {
+      for (const group of groups) await createConfigs(operation, history, [ResourceType.GROUP, group], mode)
+      const cluster = { name: '', config, place: seed.place }
+      return await createConfigs(operation, history, [ResourceType.BROKER, cluster], mode, isEmpty)
     }
-    await setClusterConfig(operation, seed, 'apply')
-    await applyAccess(operation, seed)
-    await configureGroups(operation, groups, 'apply')
-    const created = await applyTopics(operation, topics)
-    // Recheck which records the pre-existing topics lack. Since the first check, partitions may have been added, or
-    // another node may have written the records.
-    const older = missing.filter(({ topic }) => !created.has(topic))
-    const stillMissing = new Set(await missingRecords(begin(timeouts.leadersMs), older))
-    for (const input of missing) {
-      const isNew = created.has(input.topic)
-      if (!isNew && !stillMissing.has(input)) continue
+    // A topic that differs from the seed may refuse or expire the seed's records, so they wait until it fits.
+    const unfit = new Set(topics.filter(topic => !compareTopic(operation, history, topic)).map(({ name }) => name))
+    const findMissing = (inputs: readonly TopicRecords[]) =>
+      missingRecords(
+        begin(timeouts.leadersMs),
+        inputs.filter(({ topic }) => !unfit.has(topic)),
+      )
+    let missing = await findMissing(seed.records)
+    checkAccess(operation, seed)
+    await check(operation, seed, await createAllConfigs('check'), missing)
+
+    const encoded =
+      seed.schemas && (await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry, history))
+    // Recheck which records are missing, now that they contain their real schema ids. A partly written seed is
+    // recognized by a hash of the encoded records, and the ids change that hash.
+    if (seed.schemas !== null)
+      missing = await findMissing(encoded ?? seed.records.filter(({ topic }) => !seed.schemas!.topics.includes(topic)))
+    operation.restartTimeout()
+    await createAllConfigs('apply')
+    await applyAccess(operation, history, seed)
+    const created = await applyTopics(operation, absentTopics(operation, seed))
+
+    // Recheck which records the pre-existing topics lack. Since the first check, another node may have written them.
+    const stillMissing = await findMissing(missing.filter(({ topic }) => !created.has(topic)))
+    const inputs = [...missing.filter(({ topic }) => created.has(topic)), ...stillMissing]
+    await markRecords(operation, history, seed.records, new Set(inputs.map(({ topic }) => topic)))
+    for (const input of inputs) {
       const partitionCount = (await operation.retry(() => existingTopic(operation, input.topic))).partitions.length
       const target = { partitionCount, rules: operation.topicConfig(input.topic), remedies: remediesFor(input) }
       for (const warning of findWarnings(operation, input, target))
         if (!isLoss(warning)) warn(operation, warning.message)
-      await writeRecords(operation, input, isNew)
+      await writeRecords(operation, input, created.has(input.topic))
     }
+    if (seed.schemas === null || encoded !== null) await history.finish()
+    await operation.catchUp()
+    return history.differences
   })
+}
+
+function absentTopics({ image }: Operation, { topics }: Seed): InputTopic[] {
+  return topics.filter(({ name }) => image.topics.byName(name) === undefined)
 }
 
 /** Whether retention would delete records of the seed. `check` refuses that, unless the seed allows it. */
@@ -89,25 +120,26 @@ function remediesFor({ topic }: TopicRecords) {
 }
 
 /**
- * Registers the seed's schemas, and returns the seed's records with their real schema ids. If the schemas topic is
- * still leaderless when the short operation `brief` times out, skips the schemas and the records that need them.
+ * Registers the seed's schemas, and returns the seed's records with their real schema ids. Returns null if the schemas
+ * topic is still leaderless when the short operation `brief` times out.
  */
 async function registerSchemas(
   operation: Operation,
   brief: Operation,
-  { schemas, records }: Seed,
+  { schemas }: Seed,
   registry: SchemaSupport['registry'],
-): Promise<readonly TopicRecords[]> {
+  history: SeedHistory,
+): Promise<readonly TopicRecords[] | null> {
   try {
-    return await schemas!.register(brief, registry)
+    return await schemas!.register(brief, registry, history)
   } catch (error) {
     if (!(error instanceof TimeoutError)) throw error
     const topic = operation.image.topics.byName(operation.config.get('registry.topic')!)
     // Retry with the long timeout, because a new cluster may still be starting. But give up if the schemas topic exists
     // without a leader: this node must be able to restart while other nodes are down.
-    if (topic?.partitions[0]?.leader !== NO_LEADER) return await schemas!.register(operation, registry)
+    if (topic?.partitions[0]?.leader !== NO_LEADER) return await schemas!.register(operation, registry, history)
     warn(operation, `skipping the seed's schemas and the records that need them: ${error.message}`)
-    return records.filter(({ topic }) => !schemas!.topics.includes(topic))
+    return null
   }
 }
 
@@ -138,21 +170,22 @@ function withStoreHint(problem: string): string {
   return `${problem} Pass tieredStorage: true, or start the node with --tiered-storage URL.`
 }
 
-async function check(operation: Operation, seed: Seed, missing: readonly TopicRecords[]): Promise<void> {
-  checkAccess(operation, seed)
-  await setClusterConfig(operation, seed, 'check')
-  await configureGroups(operation, seed.groups, 'check')
+/** `added` has the cluster-wide configs that the seed will set. */
+async function check(
+  operation: Operation,
+  seed: Seed,
+  added: ConfigMap,
+  missing: readonly TopicRecords[],
+): Promise<void> {
   const { config: current, image } = operation
-  const { config } = current.withDynamic(new Map([...current.clusterConfig, ...seed.config]), current.brokerConfig)
+  const { config } = current.withDynamic(new Map([...current.clusterConfig, ...added]), current.brokerConfig)
   const inputs = new Map(missing.map(input => [input.topic, input]))
   for (const topic of seed.topics) {
-    const conflict = conflictOf(operation, topic)
-    if (conflict !== null) warn(operation, `the seed differs from ${topic.name}: ${conflict}, which it keeps`)
-    const overrides = new Map([...image.configs.of(ResourceType.TOPIC, topic.name), ...topic.config])
-    const problem = topic.config.size === 0 ? null : validateTopicConfigs(overrides, config)
+    const existing = image.topics.byName(topic.name)?.partitions.length
+    const overrides = existing === undefined ? topic.config : image.configs.of(ResourceType.TOPIC, topic.name)
+    const problem = existing !== undefined || overrides.size === 0 ? null : validateTopicConfigs(overrides, config)
     if (problem !== null) throw topic.place.at('config').error(withStoreHint(problem))
-    const existing = image.topics.byName(topic.name)?.partitions.length ?? 0
-    const partitions = Math.max(existing, topic.partitions ?? 0) || config.get('num.partitions')
+    const partitions = existing ?? topic.partitions ?? config.get('num.partitions')
     const input = inputs.get(topic.name)
     if (input === undefined) continue
     const rules = topicConfigOf(config, overrides)
@@ -163,11 +196,7 @@ async function check(operation: Operation, seed: Seed, missing: readonly TopicRe
     if (expiry !== undefined) throw new TypeError(`${expiry.message}. To let them expire, set allowExpiry: true there`)
   }
   if (seed.file !== null) await waitForBrokers(operation, seed, config)
-  await checkTopics(operation, seed.topics)
-}
-
-function setClusterConfig(operation: Operation, { config, place }: Seed, mode: Mode): Promise<void> {
-  return operation.retry(() => setConfig(operation, ResourceType.BROKER, { name: '', config, place }, mode))
+  await checkTopics(operation, absentTopics(operation, seed))
 }
 
 /** Waits until there are enough brokers for the new topics. Other nodes of a new cluster may still be starting. */
@@ -183,8 +212,4 @@ async function waitForBrokers(operation: Operation, { topics }: Seed, config: Br
       if (brokers() < needed) throw new NotYet(reason())
     })
   }
-}
-
-function warn({ node }: Operation, message: string): void {
-  node.parts!.ports.logger.child({ component: 'seed' }).warn({}, message)
 }

@@ -9,6 +9,8 @@ import { existingTopic } from '../data/create-topics.js'
 import { NotYet, type Operation } from '../data/operation.js'
 import { type PartitionRequests, partitionsOf } from '../data/partition-requests.js'
 import type { InputRecord, TopicRecords } from '../data/record-input.js'
+import { AFTER_DELETION } from './seed-configs.js'
+import { markOf, type SeedHistory } from './seed-history.js'
 
 /*
  * A seed's records are written only once. The progress is read from the log itself:
@@ -31,6 +33,28 @@ export async function needsRecords(operation: Operation, input: TopicRecords): P
   const all = await mapConcurrently(partitions, each => operation.retry(() => readProgress(each, producerId)))
   if (all.includes(null) && all.every(progress => !progress)) return false
   return [...lists].some(([index, { length }]) => index >= all.length || (all[index] ?? length) < length)
+}
+
+/**
+ * Marks the records of the topics in `writing`, and reports those that a topic has never got. The log cannot tell
+ * that, because it forgets the seed's producer.
+ */
+export async function markRecords(
+  operation: Operation,
+  history: SeedHistory,
+  inputs: readonly TopicRecords[],
+  writing: ReadonlySet<string>,
+): Promise<void> {
+  // Another node may have marked and written the records a moment ago.
+  if (inputs.length > writing.size) await operation.catchUp()
+  const marks: string[] = []
+  for (const { topic, records, place } of inputs) {
+    const mark = markOf('records', operation.image.topics.byName(topic)?.id, producerIdOf(records, 0))
+    const rule = 'not written: a topic gets records only if it has never had any, and it and its schemas match the seed'
+    if (writing.has(topic) || history.has(mark)) marks.push(mark)
+    else history.report(place, rule, ['topics', 'delete', topic], AFTER_DELETION)
+  }
+  await history.add(marks)
 }
 
 /**

@@ -7,6 +7,7 @@ import { type InputGroup, parseGroups } from '../data/group-config.js'
 import type { Operation } from '../data/operation.js'
 import { parseRecords, type TopicRecords } from '../data/record-input.js'
 import { type InputTopic, parseTopic, parseTopics } from '../data/topic-input.js'
+import type { SeedHistory } from './seed-history.js'
 
 /** The initial content of a cluster. It has passed all checks that need no running cluster. */
 export interface Seed {
@@ -31,8 +32,12 @@ export interface Seed {
 export interface SeedSchemas {
   /** The topics whose records have schema ids. */
   readonly topics: readonly string[]
-  /** Registers the missing schemas. Returns the seed's records, encoded with the ids that the registry assigned. */
-  register(operation: Operation, registry: SchemaSupport['registry']): Promise<readonly TopicRecords[]>
+  /** Registers the new schemas. Returns the seed's records with the registry's ids, unless they lack a schema. */
+  register(
+    operation: Operation,
+    registry: SchemaSupport['registry'],
+    history: SeedHistory,
+  ): Promise<readonly TopicRecords[]>
 }
 
 /** A seed whose schemas have not been read yet, and whose records may still need encoding. */

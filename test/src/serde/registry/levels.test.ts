@@ -26,7 +26,8 @@ test('the command, the console and a seed keep the inherited settings when they 
   const { ok } = await callsTo(kafka.consoleUrl!)
   assert.match((await ok('PUT /subject/level?subject=b', { level: 'FULL' })).note, /inherited settings/)
   const seed = { c: { schema: '"int"', compatibility: 'FULL' } }
-  await registerSubjects(registry, await readSubjects(seed, new Place(['schemas']), '.'))
+  const history = { has: () => false, add: async () => {}, report: () => assert.fail('the seed has no difference') }
+  await registerSubjects(registry, await readSubjects(seed, new Place(['schemas']), '.'), history)
   for (const path of ['', '/a', '/:.eu:', '/b', '/c']) {
     assert.deepEqual(await call('GET', `/config${path}`), { ...INHERITED, ...FULL }, path)
   }

@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { DescribeProducers } from '#protocol/messages/describe-producers.js'
+import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { Broker } from '#src/broker/create-broker.js'
 import { startBroker } from '#src/index.js'
@@ -58,10 +59,11 @@ test('three nodes apply a seed at the same time, and again, without duplicates o
   assert.equal(kafka.nodes[2]!.parts!.config().get('log.retention.ms'), 86_400_000)
   await applyOnAll()
   assert.equal(kafka.image().offset, offset)
+  assert.doesNotMatch(kafka.warnings.join(), /s\.json/)
   assert.deepEqual(valuesOf(await kafka.records('t', PATIENT)), VALUES)
   const before = scram.credential(1, 'alice')!
   await apply(kafka.nodes, { users: { alice: 'other' } })
-  assert.notDeepEqual(kafka.image().scram.credential(1, 'alice')!.storedKey, before.storedKey)
+  assert.deepEqual(kafka.image().scram.credential(1, 'alice')!.storedKey, before.storedKey)
 })
 
 test('a seed is completed after crashes, also if a client has written in between', async t => {
@@ -73,6 +75,49 @@ test('a seed is completed after crashes, also if a client has written in between
     valuesOf(await kafka.records('t')).filter(value => value !== 'client'),
     VALUES,
   )
+})
+
+test('a seed is completed after a crash before any of its requests to the controller', async t => {
+  const kafka = await ownNodes(t, 1, {}, { acls: [] })
+  for (let requests = 0, isDone = false; !isDone; requests++) {
+    const node = kafka.nodes[0]!
+    const { callController } = node
+    const seed = { users: { [`u${requests}`]: 'secret' }, acls: [{ user: `u${requests}`, allow: 'read', topic: 't' }] }
+    let left = requests
+    node.callController = (api, request) => {
+      if (left-- === 0) node.abandon()
+      return callController(api, request)
+    }
+    isDone = await apply([node], seed).then(
+      () => true,
+      () => false,
+    )
+    if (!isDone) await kafka.start(1)
+    kafka.nodes[0]!.callController = isDone ? callController : kafka.nodes[0]!.callController
+    await apply(kafka.nodes, seed)
+    const { acls, scram } = kafka.image()
+    const stored = { acls: acls.entries.size, sha256: scram.users(1).size, sha512: scram.users(2).size }
+    assert.deepEqual(stored, { acls: requests + 1, sha256: requests + 1, sha512: requests + 1 })
+  }
+})
+
+test('a controller that stores no marks gets topics, but no user or ACL that may have been deleted', async t => {
+  const kafka = await ownNodes(t, 1, {}, { acls: [] })
+  const node = kafka.nodes[0]!
+  const { callController } = node
+  // Kafka and older versions take the name of the marks for a wrong node id.
+  node.callController = (api, request) =>
+    callController(
+      api,
+      api.key === IncrementalAlterConfigs.key
+        ? JSON.parse(JSON.stringify(request).replace('ottla.seed', 'other'))
+        : request,
+    )
+  await apply([node], EVERYTHING)
+  const { acls, scram } = kafka.image()
+  assert.deepEqual({ acls: acls.entries.size, users: scram.users(1).size }, { acls: 0, users: 0 })
+  assert.deepEqual(valuesOf(await kafka.records('t')), VALUES)
+  assert.match(kafka.warnings.join(), /ottla users set alice/)
 })
 
 test('after the state of its producer has expired, a seed is completed but not repeated', async t => {
@@ -96,6 +141,7 @@ test('a topic that has had records gets none: after an edit, more partitions or 
   const records = { t: VALUES.map(key => ({ key, value: key })) }
   await apply(kafka.nodes, { records })
   await apply(kafka.nodes, { records: { t: ['new', ...records.t] } })
+  await kafka.createTopics({ t: 4 })
   await apply(kafka.nodes, { topics: { t: 4 }, records })
   assert.deepEqual(valuesOf(await kafka.records('t')), VALUES)
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: -1 }] }]
