@@ -23,7 +23,7 @@ for (const version of ['0.30.0', '0.31.0']) {
     await kafka.start(SEED)
     await kafka.start({ ...SEED, users: { ...SEED.users, later: 'three' } })
     const places = kafka.reports.map(line => line.split(': ')[2])
-    assert.deepEqual(places, ['groups.g.config', 'schemas.s[1]', 'acls[1]', 'users.gone'])
+    assert.deepEqual(places, ['schemas.s[1]', 'groups.g.config', 'acls[1]', 'users.gone'])
     assert.match(await kafka.ok('users list'), /later/)
     assert.doesNotMatch((await kafka.ok('users list')) + (await kafka.ok('acls list')), /gone/)
   })
