@@ -12,7 +12,7 @@ import { flagFeature, hasFeature } from './registration/flag-features.js'
 export const SEED_MARKS = { resourceType: ResourceType.BROKER_LOGGER, resourceName: 'ottla.seed' } as const
 /** A controller with this feature stores the marks. */
 export const SEED_FEATURE = flagFeature('ottla.seed.marks')
-/** 'true' if a version without marks has run the cluster, and 'false' once a seed has marked its entries since. */
+/** 'true' after a restore or a version without marks, and 'false' once a seed has marked its entries since. */
 export const UNMARKED_PAST = 'unmarked.past'
 
 export function seedMarksOf({ configs }: Pick<MetadataImage, 'configs'>): ReadonlyMap<string, string> {

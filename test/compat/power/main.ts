@@ -82,7 +82,9 @@ root.`,
       await part(context, '', own => check(own, name, () => surviveClosedFile(own, dropsPages, setting)))
     }
     if (parts.includes('full-disk')) {
-      await part(context, '', own => check(own, 'the journal leaves the space to records', () => leaveSpace(own, setting)))
+      await part(context, '', own =>
+        check(own, 'the journal leaves the space to records', () => leaveSpace(own, setting)),
+      )
       await part(context, '', own => check(own, 'a full disk is replayed', () => replayWithoutSpace(own, setting)))
     }
     if (parts.includes('earlier')) {

@@ -25,6 +25,7 @@ import { brokerRecord, configRecord, partitionRecord } from '../../../metadata/i
 import { METADATA_VERSION, METADATA_VERSION_MAX } from '../../../metadata/metadata-version.js'
 import { ownRangeStart } from '../../../metadata/producer-id-range.js'
 import type { MetadataRecord } from '../../../metadata/record.js'
+import { seedMarkRecord, UNMARKED_PAST } from '../../../metadata/seed-marks.js'
 import { MetadataState } from '../../../metadata/state/metadata-state.js'
 import { LeaderRecovery } from '../../../metadata/state/partition-state.js'
 import type { Random } from '../../../runtime/ports.js'
@@ -54,6 +55,8 @@ export function clusterRecords(brokers: readonly RestoredBroker[], broker: Broke
   return [
     ...brokers.map(one => registration(one, true)),
     ...configRecords(ResourceType.BROKER, '', broker.clusterConfig),
+    // A backup does not say what seeds have created, so an old seed could bring back a deleted user or a revoked ACL.
+    seedMarkRecord({ name: UNMARKED_PAST, value: 'true' }),
     { type: 'ProducerIdsRecord', version: 0, value: { brokerId: -1, brokerEpoch: -1, nextProducerId } },
   ] satisfies MetadataRecord[]
 }

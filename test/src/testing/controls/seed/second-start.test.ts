@@ -1,6 +1,11 @@
 /** What a seed does to a cluster that it has seeded before. */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { openStore } from '#src/object-store/open-store.js'
+import { scratchFolder } from '../../../../support/system/scratch-folder.js'
+import { runRestore } from '../../../cli/restore/running.js'
+import { data, saveBackup } from '../../../tools/backup/restore/saved.js'
 import { COUNT, COUNT_2 } from '../schemas/support.js'
 import { seededBroker } from './seeded-broker.js'
 
@@ -65,6 +70,16 @@ test('a deleted user and a revoked ACL stay deleted while new ones are created',
     assert.match(list, /bob/)
     assert.doesNotMatch(list, /alice/)
   }
+})
+
+test('a seed brings no user or ACL into a restored cluster, because the backup may lack them on purpose', async t => {
+  const [source, restored] = [scratchFolder(t), join(scratchFolder(t), 'data')]
+  await saveBackup(await openStore(source), { t: { partitions: [{ batches: [data(0, ['old'])] }] } })
+  assert.equal((await runRestore(`${source} --keep-old-records --data ${restored}`)).status, 0)
+  const kafka = seededBroker(t, () => restored)
+  await kafka.start(ALICE)
+  assert.doesNotMatch((await kafka.ok('users list')) + (await kafka.ok('acls list')), /alice/)
+  assert.match(kafka.advice().join(), /acls create --principal User:alice.*users set alice/)
 })
 
 test('a deleted SCRAM mechanism stays deleted', async t => {
