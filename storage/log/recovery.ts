@@ -242,7 +242,8 @@ export class LogRecovery {
 
   #mayHaveGap(segment: Segment, gapEnd: number): boolean {
     const { integrity } = this.#state
-    return integrity.isForeign || gapEnd <= integrity.contiguousFrom || this.#mayBeCompacted(segment)
+    if (integrity.isForeign || integrity.trustsGaps) return true
+    return gapEnd <= integrity.contiguousFrom || this.#mayBeCompacted(segment)
   }
 
   /**
@@ -283,17 +284,18 @@ export class LogRecovery {
 
   /**
    * Checks that a segment starts where the previous segment ends, and returns the damage if not. A gap means that the
-   * end of the previous segment was lost. Gaps are allowed only in compacted logs, and after wide segments.
+   * end of the previous segment was lost. Gaps are allowed only after compacted segments, and after wide ones.
    */
   #gapBefore(segment: Segment): Damage | null {
     const expected = this.#state.logEndOffset
     if (segment.baseOffset === expected) return null
     const { segments, integrity, checkpointedRecoveryPoint } = this.#state
     const previous = segments[segments.indexOf(segment) - 1]!
-    // A power failure may take the unsynced end of a segment. If the gap stays, it must not count as damage later.
-    if (integrity.trustsGaps && segment.baseOffset > expected && expected >= checkpointedRecoveryPoint)
-      integrity.noteGap(segment.baseOffset)
-    const mayHaveGap = this.#mayBeCompacted(previous) || previous.recorded?.size === previous.size
+    // A power failure may take the unsynced end of a segment and leave the next one. So beyond the recovery point, even
+    // the only replica needs evidence of compaction, which syncs its segments and records them before it changes any.
+    const mayBeTorn = !this.#hasAllWrites && expected >= checkpointedRecoveryPoint
+    const isTrusted = integrity.trustsGaps && !mayBeTorn
+    const mayHaveGap = isTrusted || this.#mayBeCompacted(previous) || previous.recorded?.size === previous.size
     if (segment.baseOffset > expected && (mayHaveGap || previous.isWide(segment.baseOffset))) return null
     const reason = `the next segment begins at offset ${segment.baseOffset}, not at ${expected}`
     const gap = { position: previous.size, reason }
@@ -304,7 +306,6 @@ export class LogRecovery {
 
   #mayBeCompacted(segment: Segment): boolean {
     const state = this.#state
-    if (state.integrity.trustsGaps) return true
     if (segment === state.active) return false
     // Without an `integrity-checkpoint` file, we cannot tell how far an interrupted compaction got. Any segment may
     // then have gaps.

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
+import { compactFully, write } from '../compaction/shapes.js'
 import {
   BATCH_BYTES,
   batchAt,
@@ -111,14 +112,83 @@ test('after a kill, the only replica keeps a last batch that follows zeros, if t
   assert.equal(await endAfter(BATCH_BYTES + 2, true), 1)
 })
 
-for (const [isSynced, damage] of [[false, []] as const, [true, ['batches 1-2']] as const])
-  test(`the only compacted replica loses a segment's end, which is ${isSynced ? 'damage if synced' : 'normal if unsynced'}`, async () => {
-    const opening = { config: { cleanupPolicy: { compact: true, delete: false } }, isOnlyReplica: () => true }
-    const made = open(undefined, opening)
-    follow(made.log, batchAt(0), batchAt(1))
-    made.log.roll(0)
-    follow(made.log, batchAt(2))
-    if (isSynced) await made.log.sync()
-    const { log } = await recover(made, disk => disk.open(fileOf(0, '.log')).truncate(BATCH_BYTES), opening)
-    assert.deepEqual([await examineAll(log), log.logEndOffset], [damage, 3])
+const ONLY_COMPACTED = { config: { cleanupPolicy: { compact: true, delete: false } }, isOnlyReplica: () => true }
+
+/** The only replica of a compacted log, with the offsets 0 and 1 in one segment and 2 in the next. */
+function rolledOnce() {
+  const made = open(undefined, ONLY_COMPACTED)
+  follow(made.log, batchAt(0), batchAt(1))
+  made.log.roll(0)
+  follow(made.log, batchAt(2))
+  return made
+}
+
+const cutFirstSegment = (disk: SimDisk) => disk.open(fileOf(0, '.log')).truncate(BATCH_BYTES)
+
+test('the only compacted replica ends where a power failure has taken the unsynced end of a segment', async () => {
+  const { log } = await recover(rolledOnce(), cutFirstSegment, ONLY_COMPACTED)
+  assert.deepEqual({ damage: await examineAll(log), values: values(log) }, { damage: [], values: ['v00'] })
+})
+
+for (const isCheckpointed of [true, false])
+  test(`the only compacted replica keeps what follows the lost end of a synced segment, ${isCheckpointed ? 'with' : 'without'} a recovery point`, async () => {
+    const made = rolledOnce()
+    await made.log.sync()
+    const edit = (disk: SimDisk): void => {
+      cutFirstSegment(disk)
+      if (!isCheckpointed) disk.remove('/data/recovery-point-offset-checkpoint')
+    }
+    const { log } = await recover(made, edit, ONLY_COMPACTED)
+    assert.deepEqual({ damage: await examineAll(log), end: log.logEndOffset }, { damage: ['batches 1-2'], end: 3 })
   })
+
+test('the only compacted replica keeps what follows a gap after a kill, which loses no writes', async () => {
+  const { log } = await recover(rolledOnce(), cutFirstSegment, { ...ONLY_COMPACTED, wasKilled: true })
+  assert.equal(log.logEndOffset, 3)
+})
+
+test('the only compacted replica keeps a gap below its recovery point that its record does not know', async () => {
+  const made = open(undefined, ONLY_COMPACTED)
+  for (const pairs of [['a=kept'], ['b=old']]) write(made.log, pairs)
+  made.log.roll(0)
+  write(made.log, ['b=new'])
+  await compactFully(made.log)
+  await made.directory.checkpointRecoveryPoints()
+  const disk = made.disk.killed()
+  disk.remove(recordPath)
+  assert.deepEqual(values(open(disk, ONLY_COMPACTED).log), ['kept', 'new'])
+})
+
+test('a power failure at any point leaves a prefix of a log that is rolled and compacted', async () => {
+  for (let step = 1, isOver = false; !isOver; step++) {
+    const { disk, log } = open(undefined, ONLY_COMPACTED)
+    // Every second record overwrites the key `same`, so compaction removes the end of each segment.
+    const written: string[] = []
+    const writeSegments = (): void => {
+      for (let segment = 0; segment < 3; segment++) {
+        for (const key of [`key${written.length}`, 'same']) {
+          written.push(String(written.length))
+          write(log, [`${key}=${written.at(-1)}`])
+        }
+        log.roll(0)
+      }
+    }
+    disk.failAt(step, 'crash')
+    try {
+      writeSegments()
+      await compactFully(log, 1)
+      writeSegments()
+      isOver = !disk.isDead
+    } catch (error) {
+      if (!disk.isDead) throw error
+    }
+    for (let seed = 1; seed <= 3; seed++) {
+      const { log: next } = open(disk.crashed(3 * step + seed), ONLY_COMPACTED)
+      const found = values(next)
+      // Compaction may have removed the records 1 and 3, but only if 5 is there.
+      const isNeeded = (value: string) => !(found.includes('5') && ['1', '3'].includes(value))
+      const prefix = written.slice(0, next.logEndOffset)
+      assert.deepEqual(found.filter(isNeeded), prefix.filter(isNeeded), `step ${step}, seed ${seed}`)
+    }
+  }
+})
