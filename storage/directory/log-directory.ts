@@ -441,10 +441,23 @@ export class LogDirectory {
     if (old !== undefined) this.deleteLog(old, nowMs)
     this.#guarded(`renaming ${log.directoryPath}`, () => {
       this.#forgetDeleted(name)
+      this.#storeStartOfFuture(log, name)
       this.#rename(log, name)
     })
     this.#futures.delete(name)
     this.#logs.set(name, log)
+  }
+
+  /**
+   * Stores the log start offset of a future replica under the name that it is about to get. From the rename on, a
+   * restart uses this log, and the checkpoint of the old directory no longer keeps its deleted records away.
+   */
+  #storeStartOfFuture(log: PartitionLog, name: string): void {
+    if (!log.hasOwnStart) return
+    // Record that the deletion was on purpose, or retention would set the deleted segments aside after a crash.
+    log.storeIntegrity()
+    const logs = new Map(this.#logs).set(name, log)
+    this.io.holdUpOnly(log.directoryPath, () => this.#checkpoints.writeLogStarts(logs))
   }
 
   /** Syncs the log directory itself, so that the log's folder keeps its new name after a crash. Throws LogError. */

@@ -576,7 +576,6 @@ export class Partition {
       this.durability.onRenamed()
     }
     ignoreLogError(syncName)
-    if (log.isTiered) this.checkpointStart()
     void this.storeStart()
   }
 

@@ -4,6 +4,7 @@ import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log-error.js'
 import { expectOwner } from '#storage/meta-properties.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
+import { open as openWithRecords } from '../integrity/support.js'
 import {
   append,
   batchOf,
@@ -273,6 +274,31 @@ test('a future log takes the place of the one that is here, while it is read and
   assert.deepEqual(values(future), ['new', 'newer'])
   now = await restarted(now)
   assert.deepEqual(values(now.log), ['new', 'newer'])
+})
+
+test('a promoted future log keeps its deleted records away after a crash at any point, and sets none aside', async () => {
+  for (let step = 1, isOver = false; !isOver; step++) {
+    const { disk, directory } = openWithRecords()
+    const options = { topic: 'moved', partition: 0, topicId, config: configOf(), nowMs: startMs }
+    const future = directory.create({ ...options, isFuture: true })
+    put(future, ['deleted'])
+    future.roll(startMs)
+    put(future, ['deleted too', 'kept'])
+    await future.sync()
+    future.advanceStart(2)
+    disk.failAt(step, 'crash')
+    try {
+      directory.promoteFuture(future, startMs)
+      directory.syncNameOf(future)
+      isOver = !disk.isDead
+    } catch (error) {
+      if (!disk.isDead) throw error
+    }
+    const log = openWithRecords(disk.crashed(step)).directory.get('moved', 0)
+    if (log === undefined && !isOver) continue
+    const found = { values: values(log!), doubted: log!.planRetention(startMs, 3).doubted.length }
+    assert.deepEqual(found, { values: ['kept'], doubted: 0 }, `step ${step}`)
+  }
 })
 
 test('a log without partition.metadata has no topic id until it is given one', () => {

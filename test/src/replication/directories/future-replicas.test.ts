@@ -4,6 +4,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { DirectoryId } from '#src/metadata/directory-id.js'
 import { alignFutureLog } from '#src/replication/partition/future-log.js'
 import { expectCompleteFutureLog, expectSpareLog } from '#src/replication/partition/move-invariants.js'
+import type { Partition } from '#src/replication/partition/partition.js'
 import type { PartitionConfig } from '#src/replication/partition/partition-config.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { append as appendTo, put, batchOf as storedBatchOf, values } from '../../../storage/support.js'
@@ -221,6 +222,46 @@ for (const isPowerLoss of [false, true]) {
   })
 }
 
+/** The moments of a move from /one to /three at which a test deletes records. */
+const MOMENTS: Record<string, (partition: Partition) => boolean> = {
+  'before the copy has any': () => true,
+  'after the copy has got them': ({ future }) => future?.log.logEndOffset === 5,
+  'just after the switch': ({ directory }) => directory.path === '/three',
+}
+
+for (const [when, isDue] of Object.entries(MOMENTS)) {
+  test(`records that are deleted during a move, ${when}, stay deleted after a crash at any point`, async () => {
+    for (let steps = 1, isOver = false; !isOver; steps++) {
+      const { broker, clock, disk, stalling, move, partition } = await queuedBroker(0, { flushMessages: 1 })
+      for (const batch of ['01', '23', '4']) partition.appender.appendFromCoordinator(batchOf([...batch]), 0)
+      await Promise.all([partition.log.sync(), clock.settle()])
+      stalling.stall()
+      move(0, '/three')
+      let [isRequested, isAcknowledged] = [false, false]
+      for (let step = 0; step < steps; step++) {
+        if (!isRequested && isDue(partition)) {
+          isRequested = true
+          void broker.replicas.deleteRecords(partition, 3, 60_000).then(() => (isAcknowledged = true))
+        }
+        await clock.settle()
+        // The old directory is the faster one, so that it acknowledges and deletes as early as it can.
+        const first = stalling.waiting.findIndex(({ path }) => path.startsWith('/one'))
+        isOver = stalling.waiting.length === 0
+        stalling.waiting.splice(Math.max(0, first), 1)[0]?.run()
+      }
+      await clock.settle()
+      if (isOver) assert.deepEqual([partition.directory.path, isAcknowledged], ['/three', true])
+      if (!isAcknowledged) continue
+
+      const topic = { id: broker.topicIds.get('t')!, directories: [partition.directory.metaProperties!.directoryId!] }
+      for (const left of [disk.crashed(steps), disk.killed()]) {
+        const next = await replicaSetting({ logDirs, disk: left, prepare: it => it.createTopic('t', 1, topic) })
+        assert.deepEqual(values(next.broker.replicas.partitionOf('t', 0).log), ['3', '4'], `after ${steps} steps`)
+      }
+    }
+  })
+}
+
 /** t-0 in /one has the offsets 1 to 5 only remote, and 6 to 8 local. Each record has its own producer. */
 async function tieredBroker(recordBytes = 600_000) {
   const config = tiered({ localRetentionBytes: 0 })
@@ -325,8 +366,6 @@ test('a move of a tiered log ends with the same history after a power failure at
     const next = await replicaSetting({ logDirs, disk: disk.crashed(steps), topicConfig: () => config, prepare })
     await next.clock.settle()
     const { log } = next.broker.replicas.partitionOf('t', 0)
-    // The start may be lower until the new directory has its checkpoint.
-    log.advanceStart(1)
     assert.deepEqual(historyOf(log), before, `after ${steps} steps`)
   }
 })
