@@ -340,6 +340,12 @@ export class PartitionLog {
     return this.#reader.locate(offset, maxBytes, maxOffset, minOneBatch, into)
   }
 
+  /** Like `locate` with `minOneBatch`. `skipsEmpty` skips leading empty batches, except one that ends at `maxOffset`. */
+  locateForFetch(offset: number, maxBytes: number, maxOffset: number, skipsEmpty: boolean, into: ReadLocation) {
+    if (skipsEmpty) return this.#reader.locatePastEmpty(offset, maxBytes, maxOffset, into)
+    return this.#reader.locate(offset, maxBytes, maxOffset, true, into)
+  }
+
   /** Whether the located slice is known or estimated to be in the page cache, so that the event loop may read it. */
   isCached(location: ReadLocation): boolean {
     return this.#reader.isCached(location)

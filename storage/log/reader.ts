@@ -1,8 +1,9 @@
+import { BATCH_HEADER_BYTES, sizeInBytes } from '#protocol/records/batch.js'
 import { ColdRead } from '../directory-io.js'
 import { type File, isMissing } from '../disk.js'
 import { logSuffix } from '../file-names.js'
 import { LogError } from '../log-error.js'
-import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, hasNoRecords, lastOffsetAt } from '../segment/any-batch.js'
 import type { FoundBatch, Segment } from '../segment/segment.js'
 import type { Appender } from './appender.js'
 import type { LogState } from './log-state.js'
@@ -11,6 +12,8 @@ import { findIntactBatches } from './read-check.js'
 
 /** A batch usually begins within this distance after its index entry. */
 const INDEX_SLACK_BYTES = 32 * 1024
+/** How much of a run of empty batches is read at a time. */
+const EMPTY_RUN_BYTES = 32 * 1024
 
 /** Creates an empty location for `locate`. */
 export function readLocation(): ReadLocation {
@@ -46,6 +49,10 @@ export class LogReader {
   /** The batches that readers will probably ask for: the last located one, and the one after the last read. */
   #located: KnownBatch | null = null
   #following: KnownBatch | null = null
+  /** The size of the first batch of the last located slice. */
+  #firstBatchBytes = 0
+  /** The offsets that were skipped last. A consumer may poll at their start, and a cold read continues at their end. */
+  #emptyRun = { from: 0, to: 0, truncations: 0 }
 
   constructor(state: LogState, appender: Appender) {
     this.#state = state
@@ -94,6 +101,33 @@ export class LogReader {
     }
   }
 
+  locatePastEmpty(offset: number, maxBytes: number, maxOffset: number, into: ReadLocation): boolean {
+    const { truncations } = this.#state
+    const run = this.#emptyRun
+    const isKnown = run.truncations === truncations && offset >= run.from && offset < run.to && run.to < maxOffset
+    let next = isKnown ? run.to : offset
+    while (this.locate(next, maxBytes, maxOffset, true, into)) {
+      const end = this.#firstBatchBytes === BATCH_HEADER_BYTES ? this.#endOfEmpty(into, maxOffset) : -1
+      if (end === -1) return true
+      this.#emptyRun = { from: offset, to: (next = end), truncations }
+    }
+    return false
+  }
+
+  /** Returns the offset after some empty batches that begin a slice and end before `maxOffset`; -1 if none does. */
+  #endOfEmpty(slice: ReadLocation, maxOffset: number): number {
+    const chunk = { ...slice, length: Math.min(EMPTY_RUN_BYTES, slice.segment!.size - slice.position) }
+    const buffer = Buffer.allocUnsafe(chunk.length)
+    chunk.length = this.readInto(chunk, buffer, 0)
+    // Check the batches first, because a damaged header could make the reader skip records.
+    const bytes = this.countIntactBytes(chunk, buffer, 0)
+    let end = -1
+    for (let at = 0; at < bytes && hasNoRecords(buffer, at); at += sizeInBytes(buffer, at)) {
+      if (lastOffsetAt(buffer, at) + 1 < maxOffset) end = lastOffsetAt(buffer, at) + 1
+    }
+    return end
+  }
+
   #locateIn(offset: number, maxBytes: number, limit: number, minOneBatch: boolean, into: ReadLocation): boolean {
     const { segments } = this.#state
     const found = this.#found
@@ -124,6 +158,7 @@ export class LogReader {
     into.position = position
     into.length = length
     into.firstBatchOffset = baseOffset
+    this.#firstBatchBytes = size
     return true
   }
 

@@ -51,6 +51,11 @@ export function mayReach(buffer: Uint8Array, position: number, offset: number): 
   )
 }
 
+/** Whether this is an *empty batch*: compaction has removed all its records, and has kept its header. */
+export function hasNoRecords(buffer: Uint8Array, position: number): boolean {
+  return magic(buffer, position) === CURRENT_MAGIC && recordsCount(buffer, position) === 0
+}
+
 export function maxTimestampAt(buffer: Uint8Array, position: number): number {
   return magic(buffer, position) === CURRENT_MAGIC
     ? maxTimestamp(buffer, position)

@@ -25,6 +25,7 @@ import {
   type FetchParameters,
   isConsumer,
   isOnOlderSegment,
+  ORDINARY_CONSUMER,
   presenceCode,
   readBound,
   readErrorCode,
@@ -43,6 +44,7 @@ import { RecordLoads } from './record-loads.js'
 const ERROR_CODE_FROM = 7
 const STORAGE_ERROR_FROM = 6
 const CLIENT_METADATA_FROM = 11
+const EMPTY_BATCHES_FROM = 12
 const TOPIC_IDS_FROM = 13
 const LEADER_FROM = 16
 
@@ -216,6 +218,7 @@ export class FetchHandler {
       isReadCommitted: isolationLevel === READ_COMMITTED && isConsumer(replicaId),
       rackId: isConsumer(replicaId) && raw.apiVersion >= CLIENT_METADATA_FROM ? request.rackId : '',
       onlyLeader: replicaId >= 0 || (isConsumer(replicaId) && raw.apiVersion < CLIENT_METADATA_FROM),
+      skipsEmpty: replicaId === ORDINARY_CONSUMER && raw.apiVersion < EMPTY_BATCHES_FROM,
       minBytes: Math.min(minBytes, bytesMax),
       maxBytes: bytesMax,
     }

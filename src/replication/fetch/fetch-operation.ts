@@ -7,7 +7,7 @@ import { ColdWait } from './cold-wait.js'
 import type { FetchHandler } from './fetch-handler.js'
 import type { FetchPartition } from './fetch-partition.js'
 import type { FetchPass } from './fetch-pass.js'
-import { type FetchParameters, needsLeader, readBound } from './fetch-reading.js'
+import { type FetchParameters, isEmptyEnd, needsLeader, readBound } from './fetch-reading.js'
 import type { FetchContext } from './fetch-session.js'
 import type { FollowerFetchSession } from './follower-fetch-session.js'
 import type { FetchLoad, LoadWaiter } from './record-load.js'
@@ -177,7 +177,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
     const { log } = partition
     if (moved.fetchOffset > log.logEndOffset || !log.isHistoryLoaded) return true
     const bound = readBound(partition, parameters)
-    if (bound <= moved.fetchOffset || !this.#handler.mayGetRecords(partition, parameters)) return false
+    const idleBound = isEmptyEnd(parameters, moved.bytes) ? moved.boundOffset : moved.fetchOffset
+    if (bound <= idleBound || !this.#handler.mayGetRecords(partition, parameters)) return false
     if (parameters.minBytes <= 1 || moved.fetchOffset < log.localStartOffset) return true
     return this.#countReadable(moved) >= parameters.minBytes
   }

@@ -7,6 +7,7 @@ import type { FetchPartition } from './fetch-partition.js'
 import {
   type FetchParameters,
   isConsumer,
+  isEmptyEnd,
   locateRecords,
   readErrorCode,
   readOffsets,
@@ -79,7 +80,7 @@ export class FetchPass {
       if (!isExpectedError(error)) this.#onUnexpected(error)
       asked.fail(readErrorCode(error, partition))
     }
-    this.bytes += asked.bytes
+    if (!isEmptyEnd(this.#parameters, asked.bytes)) this.bytes += asked.bytes
     this.#room = Math.max(0, this.#room - asked.bytes)
   }
 
@@ -120,7 +121,7 @@ export class FetchPass {
   }
 
   #findRemote(asked: FetchPartition, partition: Partition, wantsRecords: boolean): void {
-    const { replicaId, isReadCommitted, maxBytes } = this.#parameters
+    const { replicaId, isReadCommitted, maxBytes, skipsEmpty } = this.#parameters
     if (!isConsumer(replicaId)) {
       // Unlike other errors, this one comes with the high watermark and the log start offset.
       asked.errorCode = ErrorCode.OFFSET_MOVED_TO_TIERED_STORAGE
@@ -138,7 +139,7 @@ export class FetchPass {
     const { fetchOffset, boundOffset } = asked
     const bytesMax = Math.min(asked.maxBytes, maxBytes)
     const taken = this.bytes + this.#expectedRemoteBytes
-    const request = { partition, fetchOffset, boundOffset, bytesMax, isReadCommitted }
+    const request = { partition, fetchOffset, boundOffset, bytesMax, isReadCommitted, skipsEmpty }
     const load = partition.remote.load(request, taken === 0 || taken < this.#bytesMax)
     if (load === null) return
 
@@ -159,7 +160,7 @@ export class FetchPass {
     asked.remoteNextOffset = nextOffset
     asked.bytes = bytes
     if (isReadCommitted) asked.abortedTransactions = load.abortedBefore(nextOffset)
-    this.remoteBytes += bytes
+    if (!isEmptyEnd(this.#parameters, bytes)) this.remoteBytes += bytes
   }
 
   #findRecords(asked: FetchPartition, partition: Partition): void {

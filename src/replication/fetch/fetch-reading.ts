@@ -1,4 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
+import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
@@ -84,12 +85,12 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
 export function locateRecords(
   asked: FetchPartition,
   log: PartitionLog,
-  { isReadCommitted, replicaId }: FetchParameters,
+  { isReadCommitted, replicaId, skipsEmpty }: FetchParameters,
   limit: number,
   minOneBatch: boolean,
 ): boolean {
   const location = (asked.location ??= readLocation())
-  if (!log.locate(asked.fetchOffset, limit, asked.boundOffset, true, location)) return true
+  if (!log.locateForFetch(asked.fetchOffset, limit, asked.boundOffset, skipsEmpty, location)) return true
   // Skip a first batch that exceeds the limit. It is sent only if the response has no other records yet.
   if (location.length > limit && !minOneBatch) {
     asked.abortedTransactions = null
@@ -114,6 +115,14 @@ export function locateRecords(
  */
 export function isOnOlderSegment(asked: FetchPartition, log: PartitionLog, bound: number): boolean {
   return log.baseOffsetOf(bound) > Math.min(asked.fetchOffset, asked.activeBaseOffset)
+}
+
+/**
+ * Whether a result of this size is just the empty batch at the end of what a consumer may read. We send that batch, so
+ * that other clients reach the end offset. But it does not count as data, or kafkajs would poll in a busy loop.
+ */
+export function isEmptyEnd({ skipsEmpty }: Pick<FetchParameters, 'skipsEmpty'>, bytes: number): boolean {
+  return skipsEmpty && bytes === BATCH_HEADER_BYTES
 }
 
 /** Whether all located records are known to lie before `offset`. May throw ColdRead. */
@@ -152,7 +161,7 @@ export function presenceCode(asked: FetchPartition): number {
   return ErrorCode.NONE
 }
 
-const ORDINARY_CONSUMER = -1
+export const ORDINARY_CONSUMER = -1
 const FUTURE_REPLICA = -3
 
 /** Whether the replica id belongs to a consumer, which may read only committed records. */
@@ -168,6 +177,11 @@ export interface FetchParameters {
   readonly isReadCommitted: boolean
   /** Whether only the leader may serve the fetch. True for followers and for consumers that predate KIP-392. */
   readonly onlyLeader: boolean
+  /**
+   * Whether the response must begin with a batch that has records. kafkajs advances only by records, so it would fetch
+   * the same empty batches for ever. Clients of later versions advance by batch headers, and get every batch.
+   */
+  readonly skipsEmpty: boolean
   /** The consumer's rack, used to choose the nearest replica (KIP-392); '' if not applicable. */
   readonly rackId: string
   readonly minBytes: number

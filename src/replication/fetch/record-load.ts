@@ -9,7 +9,7 @@ import type { Millis } from '../../runtime/ports.js'
 import type { Reservation } from '../../runtime/request-buffers.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'
-import { endsBefore, type FetchParameters, isConsumer, readBound } from './fetch-reading.js'
+import { endsBefore, type FetchParameters, isConsumer, isEmptyEnd, readBound } from './fetch-reading.js'
 
 export type FetchLoad = RecordLoad | RemoteRead
 
@@ -115,7 +115,7 @@ export class RecordLoad {
     if (partition.log !== log || log.isClosed) return false
     if (fetchOffset < log.localStartOffset || fetchOffset > log.logEndOffset) return false
     const bound = readBound(partition, parameters)
-    const isFound = log.locate(fetchOffset, bytesMax, bound, true, location)
+    const isFound = log.locateForFetch(fetchOffset, bytesMax, bound, parameters.skipsEmpty, location)
     if (isFound && parameters.isReadCommitted) {
       this.abortedTransactions = log.abortedTransactions(fetchOffset, log.offsetBehind(location))
     }
@@ -136,7 +136,8 @@ export class RecordLoad {
   answers(bound: number): boolean {
     if (this.isPrefetched || !this.#isIntact) return false
     // The read may be empty because compaction removed all records up to `#bound`. A higher bound could find records.
-    return this.bytes > 0 ? bound >= this.#bound : bound === this.#bound
+    const hasRecords = this.bytes > 0 && !isEmptyEnd(this.request.parameters, this.bytes)
+    return hasRecords ? bound >= this.#bound : bound === this.#bound
   }
 
   /** Returns how many loaded bytes fit within `limit`. The first batch and those of a consumer are never cut. */

@@ -233,7 +233,7 @@ export class RecordLoads {
   }
 }
 
-/** The key of a load within its log. It includes the isolation level, because that decides the read limit. */
-function loadKey({ replicaId, isReadCommitted }: FetchParameters, fetchOffset: number): string {
-  return `${isConsumer(replicaId) ? (isReadCommitted ? 'stable' : 'committed') : 'all'} ${fetchOffset}`
+/** The key of a load within its log. It includes all parameters that decide where the read begins and ends. */
+function loadKey({ replicaId, isReadCommitted, skipsEmpty }: FetchParameters, fetchOffset: number): string {
+  return `${isConsumer(replicaId) ? (isReadCommitted ? 'stable' : 'committed') : 'all'} ${skipsEmpty} ${fetchOffset}`
 }

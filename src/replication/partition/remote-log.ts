@@ -39,6 +39,8 @@ export interface RemoteRequest {
   /** The size limit of the read. The first batch is read even if it is larger. */
   readonly bytesMax: number
   readonly isReadCommitted: boolean
+  /** Whether to skip leading empty batches, except one that ends at `boundOffset`. */
+  readonly skipsEmpty?: boolean
 }
 
 /** The first few batches of a background read: their total size, and the offset that follows them. */

@@ -2,7 +2,7 @@ import { CURRENT_MAGIC, isTransactional, magic, sizeInBytes } from '#protocol/re
 import { readChecked } from '#storage/integrity/checked-batches.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
-import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, hasNoRecords, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { BatchPrefix, RemoteRead, RemoteRequest } from '../../replication/partition/remote-log.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RemoteSegment } from '../remote-segment.js'
@@ -53,6 +53,8 @@ export class RemoteLoad implements RemoteRead {
   #held: HeldBytes | null = null
   #lastEpoch = -1
   #isTransactional = false
+  /** Whether the load is one empty batch, and its reader skips those. */
+  #isEmpty = false
 
   constructor(request: RemoteRequest, lease: ChunkLease, ahead: ReadAheadState, now: Millis) {
     this.request = request
@@ -73,12 +75,17 @@ export class RemoteLoad implements RemoteRead {
       const offset = endOffset
       if (offset >= this.log.localStartOffset) {
         await this.#readLocal(offset)
+        if (this.bytes === 0) break
         endOffset = this.nextOffset
-        break
+      } else {
+        const span = await spans.require(offset)
+        endOffset = Math.min(span.endOffset, boundOffset)
+        await this.#readSpan(tools, spans, span, offset, window)
       }
-      const span = await spans.require(offset)
-      endOffset = Math.min(span.endOffset, boundOffset)
-      await this.#readSpan(tools, spans, span, offset, window)
+      if (this.bytes === 0 || !this.#isEmpty || this.nextOffset >= boundOffset) continue
+      endOffset = this.nextOffset
+      if (this.segment !== null) this.ahead = { ...this.ahead, place: this.placeOf(endOffset) }
+      this.bytes = 0
     }
     if (this.bytes === 0) return
     this.#lastEpoch = spans.epochOf(this.nextOffset - 1)
@@ -115,13 +122,14 @@ export class RemoteLoad implements RemoteRead {
     this.position = cursor.position
     if (cursor.lastOffset >= endOffset) return
     cursor.check()
+    this.#isEmpty = this.request.skipsEmpty === true && hasNoRecords(held.buffer, held.at)
     // Stop before later damage. The next read reports it.
     do {
       this.#isTransactional ||= magic(held.buffer, held.at) === CURRENT_MAGIC && isTransactional(held.buffer, held.at)
       this.bytes += cursor.size
       this.nextOffset = cursor.lastOffset + 1
       cursor.skip()
-    } while (cursor.peekIntact(bytesMax - this.bytes) && cursor.lastOffset < endOffset)
+    } while (!this.#isEmpty && cursor.peekIntact(bytesMax - this.bytes) && cursor.lastOffset < endOffset)
   }
 
   /** Reads one local batch, so that a consumer advances when compaction has removed the last remote records. */
@@ -135,12 +143,13 @@ export class RemoteLoad implements RemoteRead {
     this.bytes = buffer.length
     this.nextOffset = lastOffsetAt(buffer, 0) + 1
     this.#isTransactional = true
+    this.#isEmpty = this.request.skipsEmpty === true && hasNoRecords(buffer, 0)
   }
 
   /** Whether the loaded records are still valid for this request. The log's leader epochs must already be loaded. */
   answers({ partition, boundOffset }: RemoteRequest): boolean {
     if (partition.log !== this.log) return false
-    if (this.bytes === 0) return boundOffset === this.request.boundOffset
+    if (this.bytes === 0 || this.#isEmpty) return boundOffset === this.request.boundOffset
     const { aborted } = this.ahead
     if (this.#isTransactional && aborted !== null && aborted.leaderEpoch !== partition.leaderEpoch) return false
     // If the last record still has the same leader epoch, no truncation has replaced the loaded records.

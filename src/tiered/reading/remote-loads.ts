@@ -252,6 +252,6 @@ function isUseless(load: RemoteLoad, request: RemoteRequest): boolean {
   return !load.answers(request) || load.request.bytesMax < request.bytesMax
 }
 
-function remoteLoadKey({ partition, isReadCommitted, fetchOffset }: RemoteRequest): string {
-  return `${partition.topic.id} ${partition.index} ${isReadCommitted} ${fetchOffset}`
+function remoteLoadKey({ partition, isReadCommitted, skipsEmpty = false, fetchOffset }: RemoteRequest): string {
+  return `${partition.topic.id} ${partition.index} ${isReadCommitted} ${skipsEmpty} ${fetchOffset}`
 }

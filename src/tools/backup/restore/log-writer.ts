@@ -1,8 +1,8 @@
-import { batchSizeAt, CURRENT_MAGIC, magic, NO_TIMESTAMP, recordsCount } from '#protocol/records/batch.js'
+import { batchSizeAt, NO_TIMESTAMP } from '#protocol/records/batch.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { LogConfig } from '#storage/log/log-config.js'
-import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
+import { baseOffsetAt, hasNoRecords, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import type { RestoredPartition, RestorePlan } from './plan-types.js'
 
 /** The most bytes of one append, unless a single batch is larger. A segment ends only between two appends. */
@@ -30,16 +30,12 @@ export function configForRestoring(config: LogConfig): LogConfig {
   }
 }
 
-export function hasNoRecords(batches: Buffer, at: number): boolean {
-  return magic(batches, at) === CURRENT_MAGIC && recordsCount(batches, at) === 0
-}
-
 /**
  * Writes one partition's batches to the new logs of all its local replicas, as a follower would.
  *
  * Batches emptied by compaction are dropped, because KafkaJS refetches forever if a response has only empty batches.
- * That happens when they end a segment, since a fetch never spans segments. Restored segments roll at different offsets
- * than the originals, so any empty batch could end up there.
+ * Apache Kafka sends such a response when they end a segment. Restored segments roll at different offsets than the
+ * originals, so any empty batch could end up there.
  */
 export class RestoredLogWriter {
   readonly #create: (startOffset: number) => readonly PartitionLog[]

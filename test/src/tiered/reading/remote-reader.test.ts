@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
+import { buildBatch } from '#protocol/records/build.js'
 import { StoreFailure } from '#src/object-store/object-store.js'
 import { keysOf } from '#src/tiered/segment-objects.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
@@ -119,7 +120,7 @@ test('a failing store gives an error that clients retry, only for its partition,
   const { fetch, send, fill, bucket, client, clock, counted, warnings } = await offloaded(t)
   bucket.before = () => Promise.reject(new StoreFailure('unavailable', 'the store is down'))
   const wanted = [[0, 0] as const, [1, 0] as const]
-  assert.equal((await fetch(wanted)).text, 'KAFKA_STORAGE_ERROR []')
+  assert.equal((await fetch(wanted, { version: 11 })).text, 'KAFKA_STORAGE_ERROR []')
   send(wanted, { version: 5 })
   await clock.advance(249)
   assert.equal(bucket.calls.length, 1)
@@ -128,9 +129,9 @@ test('a failing store gives an error that clients retry, only for its partition,
   assert.deepEqual([counted.fetchErrors, warnings()], [2, ['cannot read remote records: the store is down']])
   bucket.before = () => {}
   fill(1, 900, 1)
-  assert.equal((await fetch(wanted)).text, '[] [0]')
+  assert.equal((await fetch(wanted, { version: 11 })).text, '[] [0]')
   await clock.advance(250)
-  assert.equal((await fetch(wanted)).text, '[0,1,2,3] [0]')
+  assert.equal((await fetch(wanted, { version: 11 })).text, '[0,1,2,3] [0]')
 })
 
 test('only an offset before the log start is out of range, whatever the catalog knows', async t => {
@@ -172,6 +173,46 @@ test('a fetch crosses the gaps at the ends of segments, as a topic has that was 
   )
   assert.equal((await fetch([[0, 1]])).text, `[${far}]`)
   assert.equal((await fetch([[0, far + 1]])).text, `[${2 * far}]`)
+})
+
+/** Offsets 0 to 3 are remote empty batches in two segments, as in a topic that was once compacted. */
+async function offloadedEmpty(t: TestContext) {
+  const setting = await tieredSetting(t)
+  const appendEmpty = (baseOffset: number) =>
+    setting.append(buildBatch({ records: [], baseOffset, lastOffset: baseOffset, maxTimestamp: TIME }))
+  for (const offset of [0, 1, 2, 3]) {
+    appendEmpty(offset)
+    if (offset % 2 === 1) setting.partition().log.roll(TIME)
+  }
+  await setting.offload()
+  return { ...setting, appendEmpty }
+}
+
+test('a fetch before version 12 skips remote and local empty batches, and a later one gets them', async t => {
+  const { fetch, fill, appendEmpty } = await offloadedEmpty(t)
+  appendEmpty(4)
+  fill(1)
+  for (const maxBytes of [1, 1000]) assert.equal((await fetch([[0, 0, maxBytes]], { version: 11 })).text, '[5]')
+  assert.equal((await fetch([[0, 0]], { version: 12 })).text, '[0,1]')
+})
+
+test('a fetch before version 12 waits at the remote empty batches that end a log, and gets the last one', async t => {
+  const { send, client, clock } = await offloadedEmpty(t)
+  send([[0, 0]], { version: 11 })
+  await clock.advance(499)
+  assert.equal(client.hasFrame, false)
+  await clock.advance(1)
+  assert.equal(receiveFetch(client, 11).text, '[3]')
+})
+
+test('the read of remote empty batches is not used again once a record has arrived behind them', async t => {
+  const { send, fetch, fill, client, clock } = await offloadedEmpty(t)
+  send([[0, 0]], { version: 11 })
+  await clock.settle()
+  fill(1)
+  await clock.advance(500)
+  assert.notEqual(receiveFetch(client, 11).text, '[3]')
+  assert.equal((await fetch([[0, 0]], { version: 11 })).text, '[4]')
 })
 
 test('records whose local segment is deleted while they wait for the disk come from the store', async t => {
