@@ -3,6 +3,7 @@ import { MATCH, number, text, texts, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { attachToBroker, startKafka, startOttla } from '../broker.js'
 import type { Suite } from '../suite.js'
+import { compactionChecks } from './compaction.js'
 import { confluentSuite } from './confluent.js'
 import { franzGoSuite } from './franz-go.js'
 import { kafkaToolsSuite } from './kafka-tools.js'
@@ -41,5 +42,8 @@ export const suite = defineSuite({
     await inParallel(parts, flags.jobs, name =>
       part({ ...parent, bootstrap: broker.bootstrap, prefix: `${name}-${run}-` }, name, CLIENTS[name]!.run),
     )
+    // These checks need a node of their own, because they write into its files.
+    if (flags.bootstrap) return
+    await part(parent, 'compaction', context => compactionChecks(context, flags.kafka ? 'kafka' : 'ottla', parts))
   },
 })

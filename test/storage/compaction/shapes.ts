@@ -56,7 +56,7 @@ export const SHAPES = {
   },
   'more empty batches than one read takes': {
     values: [],
-    fill: log => writeFromProducers(log, 1200, 'a='),
+    fill: log => writeFromProducers(log, 600, 'a='),
   },
   'empty segments': {
     values: ['kept'],

@@ -8,6 +8,10 @@ func main() {
 		runRoundTrips()
 		return
 	}
+	if len(os.Args) > 1 && os.Args[1] == "print-records" {
+		printRecords(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
+		return
+	}
 	checkAdministration()
 	checkRecords()
 	checkGroups()
