@@ -6,6 +6,7 @@ import { compactFully, write } from '../compaction/shapes.js'
 import {
   BATCH_BYTES,
   batchAt,
+  damageOf,
   examineAll,
   filled,
   open,
@@ -144,7 +145,20 @@ for (const isCheckpointed of [true, false])
 
 test('the only compacted replica keeps what follows a gap after a kill, which loses no writes', async () => {
   const { log } = await recover(rolledOnce(), cutFirstSegment, { ...ONLY_COMPACTED, wasKilled: true })
-  assert.equal(log.logEndOffset, 3)
+  assert.deepEqual({ damage: damageOf(log), end: log.logEndOffset }, { damage: [], end: 3 })
+})
+
+test('the only compacted replica keeps what follows a gap that begins in the synced part of a segment', async () => {
+  const made = open(undefined, ONLY_COMPACTED)
+  follow(made.log, batchAt(0), batchAt(1))
+  await made.log.sync()
+  await made.directory.checkpointRecoveryPoints()
+  follow(made.log, batchAt(2))
+  made.log.roll(0)
+  follow(made.log, batchAt(3))
+  const disk = made.disk.killed()
+  cutFirstSegment(disk)
+  assert.equal(open(disk, ONLY_COMPACTED).log.logEndOffset, 4)
 })
 
 test('the only compacted replica keeps a gap below its recovery point that its record does not know', async () => {

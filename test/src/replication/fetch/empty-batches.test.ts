@@ -146,12 +146,12 @@ for (const [who, options] of Object.entries({
   })
 }
 
-test('a batch whose damaged header looks like that of an empty one is not skipped', async () => {
+test('an empty batch whose last offset is damaged does not hide the next record', async () => {
   const { append, fetch, disk, partition } = await brokerWith(ONLY_EMPTY)
-  for (const value of ['damaged', 'next']) await append(value)
-  const file = disk.open(`${partition.log.directoryPath}/${'7'.padStart(20, '0')}.log`)
-  file.writeAt(8, Uint8Array.of(0, 0, 0, 49))
-  file.writeAt(57, new Uint8Array(4))
+  for (const value of ['hidden', 'next']) await append(value)
+  const file = disk.open(`${partition.log.directoryPath}/${'6'.padStart(20, '0')}.log`)
+  const lastOffsetDeltaAt = 23
+  file.writeAt(lastOffsetDeltaAt, Uint8Array.of(0, 0, 0, 1))
   assert.equal((await fetch([{ offset: 0 }]))[0]!.error, 'CORRUPT_MESSAGE')
 })
 

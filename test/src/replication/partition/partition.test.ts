@@ -479,17 +479,16 @@ test('the high watermark rises to the start of a new log that begins later than 
   assert.equal(replica.partition.highWatermark, 3)
 })
 
-test('a move checkpoints the log start offset only for a tiered log, which keeps its remote offset', () => {
+test('a move without deleted records checkpoints the start only for a tiered log, which keeps its remote offset', () => {
   const move = (config: object) => {
     const replica = new TestReplica({ records: 3, config }).elect(2)
     replica.partition.log.noteUploaded(1)
     const future = replica.startMove(3)
-    const checkpoint = mock.method(future.directory, 'checkpointLogStartOffsets').mock
     future.finish()
-    return [checkpoint.callCount(), future.log.highestRemoteOffset]
+    return [future.disk.exists('/data/log-start-offset-checkpoint'), future.log.highestRemoteOffset]
   }
-  assert.deepEqual(move({}), [0, -1])
-  assert.deepEqual(move(tiered()), [1, 1])
+  assert.deepEqual(move({}), [false, -1])
+  assert.deepEqual(move(tiered()), [true, 1])
 })
 
 /* ---- The high watermark ---- */
