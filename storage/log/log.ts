@@ -340,7 +340,7 @@ export class PartitionLog {
     return this.#reader.locate(offset, maxBytes, maxOffset, minOneBatch, into)
   }
 
-  /** Like `locate` with `minOneBatch`. `skipsEmpty` skips leading empty batches, except one that ends at `maxOffset`. */
+  /** Like `locate` with `minOneBatch`. `skipsEmpty` skips leading empty batches, but none that ends at `maxOffset`. */
   locateForFetch(offset: number, maxBytes: number, maxOffset: number, skipsEmpty: boolean, into: ReadLocation) {
     if (skipsEmpty) return this.#reader.locatePastEmpty(offset, maxBytes, maxOffset, into)
     return this.#reader.locate(offset, maxBytes, maxOffset, true, into)

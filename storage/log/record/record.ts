@@ -105,6 +105,7 @@ export class IntegrityRecord {
   /**
    * Whether any gap in the offsets counts as the work of compaction, as in Kafka. That is so for the only replica of a
    * compacted log: its files may be newer than this record, and nothing could replace the batches that we would drop.
+   * Recovery makes one exception, for the gap that a power failure leaves after an unsynced segment.
    */
   get trustsGaps(): boolean {
     return this.#log.config.cleanupPolicy.compact && this.isOnlyReplica

@@ -13,7 +13,7 @@ export function write(log: PartitionLog, pairs: readonly string[], spec: BatchSp
 }
 
 /** Overwrites one key from many producers. The cleaner keeps an empty batch with the last sequence of each. */
-export function writeFromProducers(log: PartitionLog, count: number, pair = 'a=old'): void {
+function writeFromProducers(log: PartitionLog, count: number, pair = 'a=old'): void {
   for (let left = count; left > 0; left--)
     write(log, [pair], { producerId: log.logEndOffset, producerEpoch: 0, baseSequence: 0 })
 }
