@@ -467,6 +467,16 @@ groups:
             The dashboard shows the topics, and the producers get the reason. For large batches, raise
             max.message.bytes. Compacted topics need keys. For NOT_ENOUGH_REPLICAS, start the missing brokers.
 
+      - alert: OttlaProducersRefused
+        expr: increase(ottla_producers_refused_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} has no room for new producers, so they get NOT_ENOUGH_REPLICAS and retry.
+          description: >-
+            The node remembers each idempotent producer for at least ten minutes. Reuse producers instead of creating
+            one per message, or give the node more memory.
+
       # In a mirrored topic, a group without members only follows the offsets that it has in the source.
       - alert: OttlaConsumerGroupBehind
         expr: >-

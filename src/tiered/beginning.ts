@@ -104,7 +104,7 @@ export class Beginnings {
     const { leaderEpochs, producerSnapshot } = await readIndexes(store, segment)
     const name = keysOf(segment).indexes
     const end = segment.endOffset + 1
-    const producers = decodeSnapshot(producerSnapshot, end, this.#parts.producerLimit.countMax)
+    const producers = decodeSnapshot(producerSnapshot, end, this.#parts.producerLimit.storedCountMax)
     if (producers === null) throw damaged(name, 'its producer snapshot cannot be read')
     const history = new EpochHistory(parseEpochCheckpoint(`The leader epochs in ${name}`, leaderEpochs))
     history.truncateEnd(end)

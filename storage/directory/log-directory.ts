@@ -50,7 +50,7 @@ export interface LogDirectoryOptions {
   /** A log saves its state for crash recovery (a ResumePoint) whenever it has grown by this much. Default: 1 MiB. */
   readonly resumeStepBytes?: number | undefined
   readonly journal?: JournalOptions
-  /** Default: a limit of this directory's own, in which the producers' timestamps decide. */
+  /** Default: a limit of this directory's own, to which all producers are idle. */
   readonly producerLimit?: ProducerLimit
   /** The I/O mode and its clocks (ms). If this is omitted, or the disk has no `threads`, all I/O is inline. */
   readonly io?: {
@@ -183,7 +183,7 @@ export class LogDirectory {
       io: this.io,
       system: options.disk,
       journal: options.journal ?? {},
-      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX, wallTime: () => Infinity }),
+      producerLimit: options.producerLimit ?? new ProducerLimit({ countMax: PRODUCERS_MAX }),
       failure,
       path: options.path,
       onFailure: error => {

@@ -45,7 +45,7 @@ async function loadProducers(state: LogState, segment: Segment): Promise<Produce
   const isCut = state.watchCuts()
   const isOver = (): boolean => isCut() || segment.isRemoved
   const snapshot = await new SegmentReading(state, segment).attempt(() => snapshotAt(state, segment.baseOffset, isOver))
-  return snapshot && decodeSnapshot(snapshot, segment.baseOffset, state.environment.producerLimit.countMax)
+  return snapshot && decodeSnapshot(snapshot, segment.baseOffset, state.environment.producerLimit.storedCountMax)
 }
 
 /**

@@ -2,6 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { LogError } from '../log-error.js'
+import type { ProducerSource } from '../producers/producer-entry.js'
 import type { EndedTransaction } from '../producers/producer-state.js'
 import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../segment/any-batch.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
@@ -190,6 +191,7 @@ export class Appender {
     const state = this.#state
     const { config } = state
     const { origin } = options
+    const source = origin === 'client' && options.isInternal !== true ? 'client' : 'broker'
     const bytes = end - start
     if (bytes > config.segmentBytes) throw listTooLarge(bytes, config.segmentBytes)
 
@@ -204,6 +206,7 @@ export class Appender {
         throw tooLarge(size, config.maxMessageBytes)
       if (batch.hasProducerId(buffer, at)) {
         if (origin === 'client' && state.producers.findDuplicate(buffer, at)) return this.#duplicate()
+        if (source === 'client') state.producers.requireRoom(batch.producerId(buffer, at))
         if (batch.isControl(buffer, at)) checkControl(buffer, at)
         state.producers.check(buffer, at, options)
       }
@@ -218,7 +221,7 @@ export class Appender {
     for (let at = start; at < end; at += batch.sizeInBytes(buffer, at)) {
       batch.stamp(buffer, at, offset, options.leaderEpoch)
       offset += batch.lastOffsetDelta(buffer, at) + 1
-      this.#note(buffer, at, start, options.nowMs)
+      this.#note(buffer, at, start, source)
     }
 
     this.#add(buffer, start, end, offset, options.nowMs)
@@ -249,17 +252,14 @@ export class Appender {
     const firstOffset = baseOffsetAt(buffer, start)
     this.#rollIfDue(at - start, maxTimestamp, next - 1, firstOffset, options.nowMs)
     for (let position = start; position < at; position += batch.sizeInBytes(buffer, position)) {
-      this.#note(buffer, position, start, options.isFresh === true ? options.nowMs : undefined)
+      this.#note(buffer, position, start, options.isFresh === true ? 'broker' : 'stored')
     }
     this.#add(buffer, start, at, next, options.nowMs)
     return this.#fillInfo(firstOffset, at - start, count, maxTimestamp, options.nowMs)
   }
 
-  /**
-   * Adds the batch at `buffer[at]` to the leader epochs, indexes and producer state. The append begins at `start`.
-   * `producedMs` is undefined for an old batch.
-   */
-  #note(buffer: Buffer, at: number, start: number, producedMs: number | undefined): void {
+  /** Adds the batch at `buffer[at]` to the leader epochs, indexes and producer state. The append begins at `start`. */
+  #note(buffer: Buffer, at: number, start: number, source: ProducerSource): void {
     const state = this.#state
     const segment = state.active
     const first = baseOffsetAt(buffer, at)
@@ -272,7 +272,7 @@ export class Appender {
     segment.noteAppended(buffer, at, position, size)
     this.recent.add(first, last, position)
     if (batch.magic(buffer, at) !== batch.CURRENT_MAGIC || !batch.hasProducerId(buffer, at)) return
-    const ended = state.producers.apply(buffer, at, producedMs)
+    const ended = state.producers.apply(buffer, at, source)
     if (ended?.isAborted === true) this.#aborted.push(ended)
   }
 

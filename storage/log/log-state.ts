@@ -345,9 +345,7 @@ export class LogState {
   set producers(state: ProducerState) {
     this.#producers = state
     state.forgetCommitted(this.#committedEnd)
-    const { producerLimit } = this.environment
-    if (state.evictedBelow > 0 || this.integrity.evictedBelow > 0) state.assumeEvicted(producerLimit.wallTime())
-    if (!this.#isClosed) producerLimit.hold(this, state)
+    if (!this.#isClosed) this.environment.producerLimit.hold(this, state)
   }
 
   noteHighWatermark(offset: number): void {

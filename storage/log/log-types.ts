@@ -15,6 +15,8 @@ export interface AppendOptions extends ProducerChecks {
   readonly isUnlimited?: boolean
   /** Whether replicated batches were just produced. Otherwise they are a backlog, whose producers may be long gone. */
   readonly isFresh?: boolean
+  /** Whether a client's batch is the cluster's own state, so that its producer is never refused for lack of room. */
+  readonly isInternal?: boolean
 }
 
 /** The result of an append. The log reuses the object, so it is valid until the next append. */

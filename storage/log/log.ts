@@ -25,7 +25,6 @@ import type {
   TimestampOffset,
 } from './log-types.js'
 import { Preparer } from './preparer.js'
-import { findOriginal } from './producers/find-original.js'
 import { LogReader, outOfRange } from './reader.js'
 import type { IntegrityView } from './record/record.js'
 import { type ResumePoint, takeResumePoint } from './resume-point.js'
@@ -135,11 +134,6 @@ export class PartitionLog {
    */
   prepare(): Promise<void> | null {
     return this.#preparer.prepare()
-  }
-
-  /** Like `prepare`, for a client's batch that may be the retry of an evicted producer. It needs a whole header. */
-  prepareRetry(buffer: Buffer, at: number, nowMs: number): Promise<void> | null {
-    return findOriginal(this.state, buffer, at, nowMs)
   }
 
   /** Like `prepare`, but loads only the leader epochs. */
@@ -677,11 +671,6 @@ export class PartitionLog {
   /** Whether the log would accept the batch's sequence only because it does not know the batch's producer. */
   beginsProducer(buffer: Uint8Array, position: number): boolean {
     return this.state.producers.beginsProducer(buffer, position)
-  }
-
-  /** Whether an unknown producer may be one that the log has evicted. */
-  get hasEvictedProducers(): boolean {
-    return this.state.producers.evictedBelow > 0
   }
 
   activeProducers(): readonly ActiveProducer[] {

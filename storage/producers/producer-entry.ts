@@ -6,6 +6,15 @@ const COLUMNS = 4
 const NO_BATCHES: number[] = []
 const LATER_ROWS = new Array<number>((BATCHES_MAX - 1) * COLUMNS).fill(0)
 
+/** How a node has learned of a producer's last batch. */
+export type ProducerSource =
+  /** The producer has sent it to this node, which could have refused a new producer. */
+  | 'client'
+  /** It is new too, but comes from the leader or a coordinator, or belongs to an internal topic. */
+  | 'broker'
+  /** Its age is unknown, because it comes from a file or from a follower's backlog. */
+  | 'stored'
+
 /** One producer's state in a log: its producer epoch, recent batches and open transaction. */
 export class ProducerEntry {
   readonly producerId: number
@@ -15,8 +24,9 @@ export class ProducerEntry {
   lastTimestamp = -1
   /** The first offset of the open transaction, -1 if none is open. */
   transactionStart = -1
-  /** When the producer last wrote, in seconds since 1970. It decides which producer is evicted first. */
+  /** When this node last saw a batch of the producer, in the seconds of `ProducerLimit.now`. */
   usedAt = 0
+  source: ProducerSource = 'stored'
   /**
    * A ring buffer with four numbers per batch: last sequence, last offset, offset delta and timestamp. It has only one
    * row until the second batch, because short-lived producers are the most numerous.
@@ -40,13 +50,6 @@ export class ProducerEntry {
 
   get lastOffsetDelta(): number {
     return this.#count === 0 ? 0 : this.#batches[this.#newest * COLUMNS + 2]!
-  }
-
-  /** The lowest timestamp of the recent batches. */
-  get timestampMin(): number {
-    let lowest = this.lastTimestamp
-    for (let slot = 0; slot < this.#count; slot++) lowest = Math.min(lowest, this.timestampAt(slot))
-    return lowest
   }
 
   /** Whether the producer has sent earlier batches than the remembered ones, and might still resend them. */

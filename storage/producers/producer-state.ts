@@ -2,8 +2,7 @@ import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { LogError } from '../log-error.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import { EvictedBatches } from './evicted-batches.js'
-import { ProducerEntry } from './producer-entry.js'
+import { ProducerEntry, type ProducerSource } from './producer-entry.js'
 import type { ProducerLimit } from './producer-limit.js'
 import { type VerificationGuard, VerificationGuards, type VerificationRequest } from './verification-guards.js'
 
@@ -74,8 +73,9 @@ export class ProducerState {
   duplicateTimestamp = -1
   /** The state may lack producers whose last batch is below this offset, because they were evicted. */
   evictedBelow = 0
-  /** Null until a producer is evicted. */
-  evicted: EvictedBatches | null = null
+  /** The highest id of the producers that were evicted before they were idle, and the latest of their `usedAt`. */
+  droppedIdMax = -1
+  droppedAt = 0
   /** The producers by id. Once the state has a limit, the one that has been idle longest comes first. */
   #entries = new Map<number, ProducerEntry>()
   #limit: ProducerLimit | null = null
@@ -143,8 +143,7 @@ export class ProducerState {
    */
   findDuplicate(buffer: Uint8Array, position: number): boolean {
     const entry = this.#entries.get(batch.producerId(buffer, position))
-    if (entry === undefined) return this.#findEvictedDuplicate(buffer, position)
-    if (entry.epoch !== batch.producerEpoch(buffer, position)) return false
+    if (entry === undefined || entry.epoch !== batch.producerEpoch(buffer, position)) return false
     const first = batch.baseSequence(buffer, position)
     const slot = entry.slotOf(first, batch.lastSequence(buffer, position))
     if (slot < 0) return false
@@ -156,16 +155,15 @@ export class ProducerState {
     this.duplicateLastOffset = entry.lastOffsetAt(slot)
     this.duplicateBaseOffset = this.duplicateLastOffset - entry.offsetDeltaAt(slot)
     this.duplicateTimestamp = entry.timestampAt(slot)
+    // The producer may lose this response too.
+    this.#use(entry.producerId, 'client')
     return true
   }
 
-  #findEvictedDuplicate(buffer: Uint8Array, position: number): boolean {
-    const original = this.evicted?.takeOriginal(buffer, position) ?? null
-    if (original === null) return false
-    this.duplicateBaseOffset = original.baseOffset
-    this.duplicateLastOffset = original.lastOffset
-    this.duplicateTimestamp = original.timestamp
-    return true
+  /** Throws LogError NOT_ENOUGH_REPLICAS if the producer is new and must wait. All clients retry after that error. */
+  requireRoom(producerId: number): void {
+    if (this.#entries.has(producerId) || this.#limit?.admits(this, producerId) !== false) return
+    throw new LogError('NOT_ENOUGH_REPLICAS', `The node has no room for the new producer ${producerId}`)
   }
 
   /** Whether the batch has an unknown producer, and `check` would accept its sequence. */
@@ -213,18 +211,16 @@ export class ProducerState {
 
   /**
    * Applies a batch whose offsets are assigned. For a marker, returns the transaction that the marker ends. If that
-   * transaction was aborted, the caller must add it to the transaction index. Pass `nowMs` if the batch was just
-   * produced, and omit it for an old one.
+   * transaction was aborted, the caller must add it to the transaction index.
    */
-  apply(buffer: Uint8Array, position: number, nowMs?: number): EndedTransaction | null {
-    const timeMs = nowMs ?? this.#writtenAt(batch.maxTimestamp(buffer, position))
+  apply(buffer: Uint8Array, position: number, source: ProducerSource = 'stored'): EndedTransaction | null {
     const producerId = batch.producerId(buffer, position)
     const lastOffset = batch.lastOffset(buffer, position)
     this.endOffset = lastOffset + 1
-    if (batch.isControl(buffer, position)) return this.#applyMarker(producerId, buffer, position, timeMs)
+    if (batch.isControl(buffer, position)) return this.#applyMarker(producerId, buffer, position, source)
     const isTransactional = batch.isTransactional(buffer, position)
     if (isTransactional) this.#guards?.onBatch(producerId)
-    const entry = this.#use(producerId, timeMs)
+    const entry = this.#use(producerId, source)
     entry.addBatch(
       batch.producerEpoch(buffer, position),
       batch.lastSequence(buffer, position),
@@ -239,12 +235,17 @@ export class ProducerState {
     return null
   }
 
-  #applyMarker(producerId: number, buffer: Uint8Array, position: number, timeMs: number): EndedTransaction | null {
+  #applyMarker(
+    producerId: number,
+    buffer: Uint8Array,
+    position: number,
+    source: ProducerSource,
+  ): EndedTransaction | null {
     this.#guards?.onMarker(producerId, batch.producerEpoch(buffer, position))
     // The marker may be null: compaction can empty a marker batch but keep it for its producer epoch.
     const marker = readControlMarker(buffer, position)
     if (marker === null || (marker.type !== 'COMMIT' && marker.type !== 'ABORT')) return null
-    const entry = this.#use(producerId, timeMs)
+    const entry = this.#use(producerId, source)
     const firstOffset = entry.transactionStart
     const timestamp = batch.maxTimestamp(buffer, position)
     entry.endTransaction(batch.producerEpoch(buffer, position), coordinatorEpochOf(marker.value), timestamp)
@@ -291,14 +292,15 @@ export class ProducerState {
   adoptEarlier(other: ProducerState): void {
     const earlier = [...other.evictable()].filter(({ producerId }) => !this.#entries.has(producerId))
     this.evictedBelow = Math.max(this.evictedBelow, other.evictedBelow)
+    this.#noteDropped(other.droppedIdMax, other.droppedAt)
     if (earlier.length === 0) return
     this.#entries = new Map([...earlier.map(entry => [entry.producerId, entry] as const), ...this.#entries])
-    if (this.#limit !== null) this.#limit.count += earlier.length
+    for (const entry of earlier) this.#count(entry, 1)
   }
 
   /** Continues a producer's sequence after its last batch, which the log has lost. Opens no transaction. */
   adoptLostBatch({ producerId, epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp }: ProducerEntry): void {
-    const entry = this.#entries.get(producerId) ?? this.#use(producerId, this.#writtenAt(lastTimestamp))
+    const entry = this.#entries.get(producerId) ?? this.#use(producerId, 'stored')
     if (epoch >= entry.epoch && lastOffset > entry.lastOffset)
       entry.addBatch(epoch, lastSequence, lastOffset, lastOffsetDelta, lastTimestamp)
   }
@@ -318,12 +320,16 @@ export class ProducerState {
     }))
   }
 
-  /** Removes expired verification guards, and producers idle for `expirationMs` with no open transaction. */
+  /**
+   * Removes expired verification guards, and producers idle for `expirationMs` with no open transaction. The limit must
+   * confirm that they are idle, because a busy producer may write records with old timestamps.
+   */
   expire(nowMs: number, expirationMs: number): number {
     this.#guards?.expire(nowMs, expirationMs)
     const before = this.#entries.size
     for (const entry of this.#entries.values()) {
-      if (entry.transactionStart < 0 && nowMs - entry.lastTimestamp >= expirationMs) this.#remove(entry)
+      const isOld = entry.transactionStart < 0 && nowMs - entry.lastTimestamp >= expirationMs
+      if (isOld && this.#limit?.isIdle(entry.usedAt, expirationMs) !== false) this.#remove(entry)
     }
     return before - this.#entries.size
   }
@@ -342,20 +348,20 @@ export class ProducerState {
   }
 
   /**
-   * Counts the producers towards `limit`; only ProducerLimit calls this. A snapshot tells only by their timestamps when
-   * they were last used, and Kafka's snapshots have no order.
+   * Counts the producers towards `limit` instead of an earlier one; only ProducerLimit calls this. Producers from a
+   * snapshot count as used now. They are sorted by their offsets, because Kafka's snapshots have no order.
    */
   join(limit: ProducerLimit): void {
-    const isFirst = this.#limit === null
+    if (this.#limit === null) {
+      this.droppedAt = limit.now()
+      const entries = [...this.#entries.values()].sort((left, right) => left.lastOffset - right.lastOffset)
+      this.#entries.clear()
+      for (const entry of entries) this.#entries.set(entry.producerId, entry)
+      for (const entry of entries) entry.usedAt = this.droppedAt
+    }
+    for (const entry of this.#entries.values()) this.#count(entry, -1)
     this.#limit = limit
-    limit.count += this.count
-    if (!isFirst || this.count === 0) return
-    const nowMs = limit.wallTime()
-    const entries = [...this.#entries.values()]
-    for (const entry of entries) entry.usedAt = toSeconds(Math.min(entry.lastTimestamp, nowMs))
-    this.#entries = new Map()
-    for (const entry of entries.sort((left, right) => left.usedAt - right.usedAt))
-      this.#entries.set(entry.producerId, entry)
+    for (const entry of this.#entries.values()) this.#count(entry, 1)
   }
 
   /** Yields the producers without an open transaction, beginning with the one that has been idle longest. */
@@ -363,47 +369,47 @@ export class ProducerState {
     for (const entry of this.#entries.values()) if (entry.transactionStart < 0) yield entry
   }
 
+  /** Only ProducerLimit calls this. */
   evict(entry: ProducerEntry): void {
+    const limit = this.#limit!
     this.#remove(entry)
     this.evictedBelow = this.endOffset
-    this.evicted ??= new EvictedBatches()
-    this.evicted.add(entry)
-    this.evicted.addToBlock(entry)
+    limit.evictedCount++
+    if (!limit.isIdle(entry.usedAt)) this.#noteDropped(entry.producerId, entry.usedAt)
   }
 
-  /** Notes that the snapshot of this state lacked evicted producers, which may have written until `nowMs`. */
-  assumeEvicted(nowMs: number): void {
-    this.evicted ??= new EvictedBatches()
-    this.evicted.add({ producerId: Infinity, lastTimestamp: nowMs, usedAt: toSeconds(nowMs) })
+  #noteDropped(producerId: number, usedAt: number): void {
+    if (producerId < 0) return
+    this.droppedAt = this.droppedIdMax < 0 ? usedAt : Math.max(this.droppedAt, usedAt)
+    this.droppedIdMax = Math.max(this.droppedIdMax, producerId)
   }
 
-  #remove({ producerId }: ProducerEntry): void {
-    this.#entries.delete(producerId)
-    if (this.#limit !== null) this.#limit.count--
+  #remove(entry: ProducerEntry): void {
+    this.#entries.delete(entry.producerId)
+    this.#count(entry, -1)
   }
 
-  /** Finds or adds a producer that writes at `timeMs`. A busy producer moves to the end only once a second. */
-  #use(producerId: number, timeMs: number): ProducerEntry {
-    const usedAt = toSeconds(timeMs)
+  #count({ source }: ProducerEntry, change: 1 | -1): void {
+    if (this.#limit === null) return
+    this.#limit.count += change
+    if (source === 'stored') this.#limit.storedCount += change
+  }
+
+  /** Finds or adds a producer that writes now. A busy producer moves to the end only once a second. */
+  #use(producerId: number, source: ProducerSource): ProducerEntry {
+    const usedAt = this.#limit?.now() ?? 0
     let entry = this.#entries.get(producerId)
-    if (entry === undefined) {
-      this.#limit?.admit()
-      entry = new ProducerEntry(producerId)
-    } else if (entry.usedAt === usedAt) return entry
-    else this.#entries.delete(producerId)
+    if (entry?.usedAt === usedAt && entry.source === source) return entry
+    if (entry !== undefined) this.#remove(entry)
+    else if (source !== 'client') this.#limit?.makeRoom(source)
+
+    entry ??= new ProducerEntry(producerId)
     entry.usedAt = usedAt
+    entry.source = source
     this.#entries.set(producerId, entry)
+    this.#count(entry, 1)
     return entry
   }
-
-  /** Estimates when a stored batch was written. A timestamp in the future must not keep its producer for ever. */
-  #writtenAt(timestamp: number): number {
-    return Math.min(timestamp, this.#limit?.wallTime() ?? Infinity)
-  }
-}
-
-function toSeconds(timeMs: number): number {
-  return Math.floor(timeMs / 1000)
 }
 
 /** A transaction that a marker has ended. */

@@ -44,7 +44,7 @@ export function checksumOfSnapshot(buffer: Buffer): number {
 
 /**
  * Decodes the snapshot for `offset`. Returns null if it is damaged, or if it names a batch at or after that offset.
- * Keeps only the `countMax` producers with the latest timestamps, and those with an open transaction.
+ * Keeps only the `countMax` producers with the latest batches, and those with an open transaction.
  */
 export function decodeSnapshot(buffer: Buffer, offset: number, countMax = Infinity): ProducerState | null {
   if (buffer.length < HEADER_BYTES || readInt16(buffer, 0) !== VERSION) return null
@@ -60,7 +60,10 @@ export function decodeSnapshot(buffer: Buffer, offset: number, countMax = Infini
     const lastOffset = readInt64(buffer, at + 14)
     const timestamp = readInt64(buffer, at + 26)
     if (lastOffset >= offset) return null
-    if (isEvicted?.(timestamp) === true && readInt64(buffer, at + 38) < 0) continue
+    if (isEvicted?.(lastOffset) === true && readInt64(buffer, at + 38) < 0) {
+      state.droppedIdMax = Math.max(state.droppedIdMax, readInt64(buffer, at))
+      continue
+    }
     const entry = new ProducerEntry(readInt64(buffer, at))
     entry.epoch = epoch
     if (lastOffset >= 0) {
@@ -75,12 +78,12 @@ export function decodeSnapshot(buffer: Buffer, offset: number, countMax = Infini
   return state
 }
 
-/** Returns a function that is true for the `oldestCount` lowest timestamps. Call it once for each entry. */
-function findOldest(buffer: Buffer, count: number, oldestCount: number): (timestamp: number) => boolean {
-  const timestamps = new Float64Array(count)
+/** Returns a function that is true for the `oldestCount` lowest last offsets. Call it once for each entry. */
+function findOldest(buffer: Buffer, count: number, oldestCount: number): (lastOffset: number) => boolean {
+  const offsets = new Float64Array(count)
   for (let index = 0; index < count; index++)
-    timestamps[index] = readInt64(buffer, HEADER_BYTES + index * ENTRY_BYTES + 26)
-  const last = timestamps.sort()[oldestCount - 1]!
-  let ties = oldestCount - timestamps.indexOf(last)
-  return timestamp => timestamp < last || (timestamp === last && ties-- > 0)
+    offsets[index] = readInt64(buffer, HEADER_BYTES + index * ENTRY_BYTES + 14)
+  const last = offsets.sort()[oldestCount - 1]!
+  let ties = oldestCount - offsets.indexOf(last)
+  return lastOffset => lastOffset < last || (lastOffset === last && ties-- > 0)
 }

@@ -14,6 +14,7 @@ import { StorageFormatError } from '../../metadata/format/format-error.js'
 import { expectMounted } from '../../metadata/format/mount-points.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import { cushionBytesOf } from '../../runtime/memory-budget.js'
+import { OnceLog } from '../../runtime/once-log.js'
 import type { BrokerPorts } from '../ports.js'
 import { expectNoAbsentDisk } from './absent-disk.js'
 
@@ -106,19 +107,14 @@ export function openDirectories(
   return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of), producerLimit }
 }
 
-/** Creates the limit of remembered producers, which logs its first eviction. */
+/** Creates the limit of remembered producers, which logs its refusals. */
 function createProducerLimit({ producersMax, clock, logger }: BrokerPorts): ProducerLimit {
-  let isLogged = false
-  const onEvicted = (idleMs: number): void => {
-    if (isLogged) return
-    isLogged = true
-    logger.warn(
-      { producersMax, idleSeconds: Math.round(idleMs / 1000) },
-      'the node remembers as many producers as its memory allows, so it now forgets those that were idle longest. ' +
-        'Reuse producers instead of creating one per message, or give the node more memory',
-    )
-  }
-  return new ProducerLimit({ countMax: producersMax, wallTime: () => clock.wallTime(), onEvicted })
+  const log = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
+  const text =
+    'more producers have written in the last ten minutes than the node can remember, so new ones must retry ' +
+    '(NOT_ENOUGH_REPLICAS). Reuse producers instead of creating one per message, or give the node more memory'
+  const onRefused = (): void => log.warn({ producersMax }, text)
+  return new ProducerLimit({ countMax: producersMax, now: () => clock.now(), onRefused })
 }
 
 /** Checks that an open directory belongs to this node, and gives it an id if it has none. */

@@ -10,12 +10,6 @@ const REFUSALS_MAX = 10_000
 const REFUSAL_LIFE_MS: Millis = 30_000
 /** An idempotent producer has at most this many batches of a partition in flight. */
 const IN_FLIGHT_BATCHES_MAX = 5
-/**
- * Java's producer sends batches to a new leader while earlier ones are in flight to the old one. It uses this version
- * of Produce or a later one. kafkajs uses older ones, and must be spared needless errors: it takes back the sequences
- * of a failed request, so a concurrent `send` could reuse them.
- */
-export const OVERTAKING_VERSION_MIN = 8
 
 /** The latest batch of one producer and partition that this broker has refused with a retriable error. */
 interface Refusal {
@@ -43,11 +37,6 @@ export interface FirstSequencesOptions {
  *
  * A producer retries in order, so the first batch that it repeats is the earliest one that it still has. We never
  * refuse that batch, and our error is retriable. A wrong guess therefore costs one retry, and cannot fail a producer.
- *
- * If a log has evicted producers, it no longer knows which sequence they must continue with, and an earlier batch may
- * be on its way to another broker. So we refuse an unknown producer's first batch there once, unless its sequence is 0.
- * The caller asks for that with `mayOvertake`, except in a transaction. A reordered transaction fails instead of being
- * committed, and our refusal would make it fail too: its verification guard rejects the later batches as out of order.
  */
 export class FirstSequences {
   readonly #options: FirstSequencesOptions
@@ -84,21 +73,12 @@ export class FirstSequences {
    * Throws ApiError if the batch at `at` may have been in flight behind a refused one. Call this only if the log would
    * accept the batch as the first one of its producer. The caller must pass the error to `noteRefusal`, like any other.
    */
-  admit(
-    topic: { readonly name: string; readonly id: string },
-    index: number,
-    buffer: Uint8Array,
-    at: number,
-    mayOvertake = false,
-  ): void {
+  admit(topic: { readonly name: string; readonly id: string }, index: number, buffer: Uint8Array, at: number): void {
     this.#forgetExpired(this.#options.clock.now())
     const keyByName = keyOf(topic.name, index, buffer, at)
     const keyById = keyOf(topic.id, index, buffer, at)
     const refusal = this.#refusals.get(keyByName) ?? this.#refusals.get(keyById)
-    if (refusal === undefined) {
-      if (!mayOvertake || batch.baseSequence(buffer, at) === 0 || !this.#options.config.checksFirstSequence) return
-      throw apiError('NOT_LEADER_OR_FOLLOWER')
-    }
+    if (refusal === undefined) return
 
     if (batch.baseSequence(buffer, at) > refusal.baseSequence && refusal.count < IN_FLIGHT_BATCHES_MAX) {
       this.#log.warn(

@@ -1,4 +1,4 @@
-import { isTransactional, producerId as producerIdAt } from '#protocol/records/batch.js'
+import { producerId as producerIdAt } from '#protocol/records/batch.js'
 import {
   type AppendContext,
   type AppendPolicy,
@@ -10,10 +10,10 @@ import {
 } from '#protocol/records/validate.js'
 import type { AppendInfo, AppendOptions } from '#storage/log/log-types.js'
 import type { VerificationGuard } from '#storage/producers/verification-guards.js'
+import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
 import { expectNewOffsets } from '../invariants.js'
 import { apiError } from '../replication-error.js'
 import { ConditionalAppends, isConditional } from './conditional-append.js'
-import { OVERTAKING_VERSION_MIN } from './first-sequences.js'
 import type { Partition, PartitionHost } from './partition.js'
 import { buildAppendPolicy } from './partition-config.js'
 
@@ -52,6 +52,7 @@ export class LeaderAppender {
     leaderEpoch: number
     nowMs: number
     guard: VerificationGuard | null
+    isInternal: boolean
   }
   #conditional: ConditionalAppends | null = null
 
@@ -60,7 +61,14 @@ export class LeaderAppender {
     this.#partition = partition
     this.#host = host
     this.#context = { topicPartition: partition.name, nowMs: 0, machineAheadMs: 0, isFromClient: true }
-    this.#options = { origin: 'client', verification: host.verification, leaderEpoch: -1, nowMs: 0, guard: null }
+    this.#options = {
+      origin: 'client',
+      verification: host.verification,
+      leaderEpoch: -1,
+      nowMs: 0,
+      guard: null,
+      isInternal: false,
+    }
   }
 
   /** Returns the context in which a client's batch is validated. The next call reuses the object. */
@@ -120,7 +128,6 @@ export class LeaderAppender {
     checked: CheckedRecords | null = null,
     guard: VerificationGuard | null = null,
     summary: RecordSummary | null = null,
-    apiVersion = Infinity,
   ): AppendInfo {
     const leader = this.#partition.leader
     if (leader === null) throw apiError('NOT_LEADER_OR_FOLLOWER')
@@ -133,18 +140,17 @@ export class LeaderAppender {
     }
 
     validateBatch(buffer, start, this.policy, this.contextAt(nowMs), validated, checked, summary)
-    if (isConditional(producerIdAt(buffer, start))) this.#admit(buffer, start)
+    const isOfRegistry = isConditional(producerIdAt(buffer, start))
+    if (isOfRegistry) this.#admit(buffer, start)
     const { log, topic, index } = this.#partition
     const { firstSequences } = this.#host
-    const mayOvertake =
-      apiVersion >= OVERTAKING_VERSION_MIN && log.hasEvictedProducers && !isTransactional(buffer, start)
-    if ((firstSequences.size > 0 || mayOvertake) && log.beginsProducer(buffer, start))
-      firstSequences.admit(topic, index, buffer, start, mayOvertake)
+    if (firstSequences.size > 0 && log.beginsProducer(buffer, start)) firstSequences.admit(topic, index, buffer, start)
 
     const options = this.#options
     options.leaderEpoch = this.#partition.leaderEpoch
     options.nowMs = nowMs
     options.guard = guard
+    options.isInternal = isOfRegistry || topic.isInternal || topic.name === REMOTE_METADATA_TOPIC
     const from = validated.position
     const info = this.#partition.logWithEpoch.appendGathered(
       validated.buffer as Buffer,

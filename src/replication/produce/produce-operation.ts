@@ -405,7 +405,7 @@ export class ProduceOperation {
 
     try {
       if (acks === ACKS_NONE) partition.leader!.succession.onAcksNone()
-      if (this.#skips(raw, i, partition, nowMs)) return
+      if (this.#skips(raw, i, partition)) return
       const records = findings?.records.get(i)
       const checked = records !== undefined && records.policy === partition.appender.policy ? records.checked : null
       if (checked === null) pending.need = this.#findNeed(raw, i, partition)
@@ -421,7 +421,6 @@ export class ProduceOperation {
         checked,
         guard,
         findings?.summaries[i],
-        raw.apiVersion,
       )
 
       const end = info.lastOffset + 1
@@ -442,14 +441,13 @@ export class ProduceOperation {
   }
 
   /** Skips the batch if its log is not ready, if writes are held, or if an earlier one of its partition was skipped. */
-  #skips(raw: RawRequest, i: number, partition: Partition, nowMs: number): boolean {
+  #skips(raw: RawRequest, i: number, partition: Partition): boolean {
     const pending = this.#pending
     if (pending.skipped?.has(partition) !== true) {
       const hasWaited = pending.timeoutAt !== null
       const preparing =
         partition.leader!.succession.hold ??
-        prepareAppend(partition.log, this.#options.roomLine, this.#request.recordsBytes[i]!, hasWaited) ??
-        partition.log.prepareRetry(raw.buffer, this.#request.recordsAt[i]!, nowMs)
+        prepareAppend(partition.log, this.#options.roomLine, this.#request.recordsBytes[i]!, hasWaited)
       if (preparing === null) return false
       pending.skipped ??= new DirectoryWait(this.#options, raw.channel)
       pending.skipped.add(partition, preparing)

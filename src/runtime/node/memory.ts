@@ -15,7 +15,7 @@ const OWN_BYTES = 128 * MIB
 export const HEAP_SHARE = 1 / 2
 /** The share of the heap limit for group and transaction state, which lives on the heap. */
 const GROUP_SHARE = 1 / 2
-/** A producer takes 250 to 400 bytes in each of its partitions, so producers get about a third of the heap. */
+/** A producer takes 250 to 400 bytes in each of its partitions, so the limit is about a third of the heap. */
 const HEAP_BYTES_PER_PRODUCER = 1024
 
 /** The memory limits of a broker, in bytes. `BrokerPorts` describes each limit. */

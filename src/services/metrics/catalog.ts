@@ -286,6 +286,7 @@ export const METRICS = {
   ottla_producers: metric('Remembered producers, counted once per partition.'),
   ottla_producers_limit: metric('Limit of remembered producers.'),
   ottla_producers_evicted_total: metric('Producers forgotten at that limit.'),
+  ottla_producers_refused_total: metric('Batches of new producers that were refused at that limit.'),
   process_resident_memory_bytes: metric('Resident memory.'),
   process_cpu_seconds_total: metric('CPU time.'),
   process_start_time_seconds: metric('Unix time at which the process started.'),

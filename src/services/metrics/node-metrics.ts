@@ -34,6 +34,7 @@ export function reportNode(parts: NodeParts, report: ReportSeries): void {
   report('ottla_producers', producerLimit.count)
   report('ottla_producers_limit', producerLimit.countMax)
   report('ottla_producers_evicted_total', producerLimit.evictedCount)
+  report('ottla_producers_refused_total', producerLimit.refusedCount)
   report('kafka_server_kafkaserver_brokerstate', BROKER_STATES[broker.lifecycle.state])
   report('kafka_server_fetchsessioncache_numincrementalfetchsessions', broker.replicas.sessions.size)
   report('ottla_delayed_requests', broker.replicas.parking.size)

@@ -68,7 +68,8 @@ export const REFUSALS: Partial<Record<ErrorName, Refusal>> = {
     findings: ['requests-refused'],
   },
   NOT_ENOUGH_REPLICAS: {
-    reason: 'too few replicas are in sync, or the transaction coordinator or the schema registry is unavailable',
+    reason:
+      'too few replicas are in sync, the broker has no room for new producers, or the transaction coordinator or the schema registry is unavailable',
     findings: ['under-min-isr', 'partitions-offline', 'no-controller'],
   },
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: { reason: 'the ISR has shrunk during the write', findings: ['under-min-isr'] },

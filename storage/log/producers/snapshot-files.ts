@@ -95,7 +95,7 @@ export class SnapshotFiles {
       if (offset > endOffset) continue
       const path = this.pathOf(offset)
       const content = readIfPresent(disk, path)
-      const state = content && decodeSnapshot(content, offset, producerLimit.countMax)
+      const state = content && decodeSnapshot(content, offset, producerLimit.storedCountMax)
       const expected = this.#checksums.get(offset)
       if (state !== null && (expected === undefined || expected === checksumOfSnapshot(content!))) {
         this.#intact.add(offset)

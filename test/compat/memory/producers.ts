@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { ErrorCode } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { SuiteContext } from '../../harness/checks.js'
@@ -11,6 +12,8 @@ const CONNECTIONS = 20
 /** The active producer retries its last batch after this many short-lived producers. */
 const RETRY_STEP = 2000
 const ACTIVE_PRODUCER_ID = 0
+/** With 512 MiB, a node remembers about 262,000 producers, counted once for each of the 20 partitions. */
+const ADMITTED_MIN = 12_000
 
 export async function checkManyProducers(context: SuiteContext): Promise<void> {
   const nodes = await startSmallNodes(context, 2, 512)
@@ -18,18 +21,19 @@ export async function checkManyProducers(context: SuiteContext): Promise<void> {
   const flood = { topic: 'flooded', partitions: 20, activeTopic: 'active', count: 50_000 }
   await createFollowedTopic(nodes, flood.topic, flood.partitions)
   await createFollowedTopic(nodes, flood.activeTopic, 1)
+  const first = firstBatchOf(flood.count + 1)
+  await produceFirstBatch(leader.port, flood.topic, first)
   await measuredStep(context, nodes, `${flood.count} producers write to ${flood.partitions} partitions`, async () => {
-    await floodWithProducers(leader.port, flood)
-    for (const { node } of nodes) assert.equal(node.output.match(/forgets those that were idle longest/g)?.length, 1)
+    const admitted = await floodWithProducers(leader.port, flood)
+    assert.ok(admitted >= ADMITTED_MIN && admitted < flood.count, `${admitted} producers were admitted`)
+    assert.equal(leader.output.match(/so new ones must retry/g)?.length, 1)
   })
 
-  const last = firstBatchOf(flood.count + 1)
-  await produceFirstBatch(leader.port, flood.topic, last)
-  await measuredStep(context, nodes, 'after a crash, the retry of the last producer is recognized', async () => {
+  await measuredStep(context, nodes, 'after a crash, the retry of the first producer is recognized', async () => {
     await leader.kill()
     await leader.start()
-    const retry = () => Promise.any(nodes.map(({ node }) => produceFirstBatch(node.port, flood.topic, last)))
-    assert.equal(await eventually(retry, 120_000), flood.count)
+    const retry = () => Promise.any(nodes.map(({ node }) => produceFirstBatch(node.port, flood.topic, first)))
+    assert.equal(await eventually(retry, 120_000), 0)
   })
 }
 
@@ -49,14 +53,14 @@ async function produceFirstBatch(port: number, topic: string, records: Buffer): 
 
 /**
  * Lets `count` idempotent producers write one batch each to every partition of `topic`. Meanwhile, one producer keeps
- * writing to `activeTopic`, and its retries must be recognized.
+ * writing to `activeTopic`, and its retries must be recognized. Resolves with the number of admitted producers.
  */
 async function floodWithProducers(
   port: number,
   { topic, partitions, activeTopic, count }: { topic: string; partitions: number; activeTopic: string; count: number },
-): Promise<void> {
+): Promise<number> {
   const peers = await Promise.all(Array.from({ length: CONNECTIONS }, () => connectTo(port)))
-  let started = 0
+  let [started, admitted] = [0, 0]
   for (let sequence = 0; started < count; sequence++) {
     const produceActive = () => produceBatch(peers[0]!, [activeTopic, 0], firstBatchOf(ACTIVE_PRODUCER_ID, sequence))
     await produceActive()
@@ -67,7 +71,9 @@ async function floodWithProducers(
         const partitionData = Array.from({ length: partitions }, (_, index) => ({ index, records }))
         const request = { transactionalId: null, acks: -1, timeoutMs: 60_000 }
         const { responses } = await peer.send(Produce, 9, { ...request, topicData: [{ name: topic, partitionData }] })
-        assert.ok(responses[0]!.partitionResponses.every(({ errorCode }) => errorCode === 0))
+        const codes = new Set(responses[0]!.partitionResponses.map(({ errorCode }) => errorCode))
+        if (codes.has(ErrorCode.NONE)) admitted++
+        assert.deepEqual([...codes], [codes.has(ErrorCode.NONE) ? ErrorCode.NONE : ErrorCode.NOT_ENOUGH_REPLICAS])
       }
     })
     await Promise.all(work).catch(cause => assert.fail(`failed after ${started} producers: ${cause}`))
@@ -75,4 +81,5 @@ async function floodWithProducers(
     assert.deepEqual({ errorCode, baseOffset }, { errorCode: 0, baseOffset: sequence }, 'a retry is not written again')
   }
   for (const peer of peers) peer.close()
+  return admitted
 }

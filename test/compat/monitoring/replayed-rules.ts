@@ -46,6 +46,13 @@ const STORIES: readonly Story[] = [
     fires: { '5m': false, '15m': true, '85m': false },
   },
   {
+    name: 'new producers are refused for five minutes',
+    alert: 'OttlaProducersRefused',
+    interval: '1m',
+    series: { [ofNode('ottla_producers_refused_total')]: '0x10 100+100x4 500x20' },
+    fires: { '5m': false, '14m': true, '30m': false },
+  },
+  {
     name: 'a repair succeeds, and a later one finds no intact replica until the records are given up',
     alert: 'OttlaRecordsDamaged',
     interval: '1m',

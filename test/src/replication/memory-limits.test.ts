@@ -9,53 +9,37 @@ import { StallingDisk } from '../../support/disks/stalling-disk.js'
 import { VirtualClock } from '../../support/virtual-clock.js'
 import { batchOf, produceRequest, produceTo, settingWithTopic } from '../handlers/replica-support.js'
 
-test('a Produce request with the retry of an evicted producer gets the offset of the original', async () => {
+/** Starts a broker whose only place for a producer is taken by producer 1. */
+async function withFullLimit() {
   const clock = new VirtualClock()
-  const producerLimit = new ProducerLimit({ countMax: 1, wallTime: () => clock.wallTime() })
+  const producerLimit = new ProducerLimit({ countMax: 1, now: () => clock.now() })
   const { client, partition } = await settingWithTopic(1, {}, { clock, producerLimit })
-  const firstBatchOf = (producerId: number) => batchOf(['x'], { producerId, producerEpoch: 0, baseSequence: 0 })
-  for (const producerId of [1, 2, 3]) produceTo(client, firstBatchOf(producerId))
-  client.send(Produce, 9, produceRequest(firstBatchOf(2)))
-  await clock.settle()
-  const { errorCode, baseOffset } = client.receive(Produce, 9).responses[0]!.partitionResponses[0]!
-  assert.deepEqual({ errorCode, baseOffset, end: partition.log.logEndOffset }, { errorCode: 0, baseOffset: 1, end: 3 })
-})
-
-/** Returns a function that sends a batch of producer 1, which the broker has evicted after its sequence 0. */
-async function withEvictedProducer(transactionalId: string | null = null) {
-  const clock = new VirtualClock()
-  const producerLimit = new ProducerLimit({ countMax: 1, wallTime: () => clock.wallTime() })
-  const config = { transactionVerification: false }
-  const { client } = await settingWithTopic(1, {}, { clock, producerLimit, config })
-  const batchAt = (producerId: number, baseSequence: number, isTransactional = false) =>
-    batchOf(['x'], { producerId, producerEpoch: 0, baseSequence, isTransactional })
-  for (const producerId of [1, 2]) produceTo(client, batchAt(producerId, 0))
-  return async (baseSequence: number, version = 9) => {
-    const records = batchAt(1, baseSequence, transactionalId !== null)
-    client.send(Produce, version, produceRequest(records, { transactionalId }))
+  const send = async (producerId: number, baseSequence = 0) => {
+    client.send(Produce, 9, produceRequest(batchOf(['x'], { producerId, producerEpoch: 0, baseSequence })))
     await clock.settle()
-    return errorName(client.receive(Produce, version).responses[0]!.partitionResponses[0]!.errorCode)
+    return errorName(client.receive(Produce, 9).responses[0]!.partitionResponses[0]!.errorCode)
   }
+  await send(1)
+  return { send, partition }
 }
 
-test("an evicted producer's batch cannot overtake one that it has sent to another broker", async () => {
-  const send = await withEvictedProducer()
-  assert.deepEqual([await send(2), await send(1), await send(2)], ['NOT_LEADER_OR_FOLLOWER', 'NONE', 'NONE'])
+test('at the limit, a new producer is told to retry, and a known one goes on', async () => {
+  const { send } = await withFullLimit()
+  assert.deepEqual({ new: await send(2), known: await send(1, 1) }, { new: 'NOT_ENOUGH_REPLICAS', known: 'NONE' })
 })
 
-test('an evicted producer continues after one retry', async () => {
-  const send = await withEvictedProducer()
-  assert.deepEqual([await send(1), await send(1)], ['NOT_LEADER_OR_FOLLOWER', 'NONE'])
+test('a later batch does not overtake the refused one when room becomes free', async () => {
+  const { send, partition } = await withFullLimit()
+  await send(2, 0)
+  partition.log.expireAllProducers()
+  assert.deepEqual([await send(2, 1), await send(2, 0), await send(2, 1)], ['NOT_LEADER_OR_FOLLOWER', 'NONE', 'NONE'])
 })
 
-test('an evicted producer continues at once with the Produce version of kafkajs', async () => {
-  const send = await withEvictedProducer()
-  assert.equal(await send(1, 7), 'NONE')
-})
-
-test('an evicted producer begins its next transaction at once', async () => {
-  const send = await withEvictedProducer('payments')
-  assert.deepEqual([await send(1), await send(2)], ['NONE', 'NONE'])
+test('the schema registry writes although there is no room for producers', async () => {
+  const { partition } = await withFullLimit()
+  const records = batchOf(['x'], { producerId: 7_000_000_000_000_001, producerEpoch: 0, baseSequence: 0 })
+  records.writeInt32BE(partition.leaderEpoch, 12)
+  assert.equal(partition.appender.appendFromClient(records, 0, Date.now(), false).baseOffset, 1)
 })
 
 test('a partition frees its ended transactions as the high watermark passes them', async () => {

@@ -35,7 +35,7 @@ async function remoteLog(t: TestContext) {
   }
   const counted: string[] = []
   const { runJob } = broker.replicas
-  const producerLimit = new ProducerLimit({ countMax: 1000, wallTime: () => Infinity })
+  const producerLimit = new ProducerLimit({ countMax: 1000 })
   const beginnings = new Beginnings({
     store,
     catalog,

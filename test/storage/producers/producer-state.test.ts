@@ -7,7 +7,7 @@ import { heapBytes, heapTest, liveMemory } from '../../support/heap.js'
 const PRODUCERS_MAX = 20_000
 
 heapTest('expired producers leave nothing in the heap, also after the limit has evicted some', () => {
-  const state = new ProducerLimit({ countMax: PRODUCERS_MAX, wallTime: () => 1 }).holdApart(new ProducerState(0))
+  const state = new ProducerLimit({ countMax: PRODUCERS_MAX }).holdApart(new ProducerState(0))
   const records = [{ timestamp: 1, key: null, value: null }]
   const batch = buildBatch({ records, producerId: 0, producerEpoch: 0, baseSequence: 0 })
   let producerId = 0

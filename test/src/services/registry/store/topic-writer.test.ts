@@ -66,7 +66,7 @@ test('a late batch of a stopped node is refused, also when the producer state ha
   const log = await openLog(t, broker)
   await log.write(add('a'))
   const stored = broker.parts!.broker!.replicas.partitionOf('_schemas', 0).log
-  assert.equal(stored.expireProducers(Infinity, 1), 1)
+  assert.equal(stored.expireProducers(Infinity, 0), 1)
   await late()
   assert.equal(await log.write(add('a')), 2)
   assert.deepEqual(log.content.subjectNames(), ['a'])
