@@ -1,7 +1,7 @@
 /**
  * A private tagged field of DescribeLogDirs. With it, an operator starts a scrub, reads the results of a scrub, or
- * allows a repair to drop damaged records ('give-up'). Kafka ignores the field in a request, and does not send it in
- * the response.
+ * allows a repair to drop damaged records ('give-up') or to apply guesses ('guess'). Kafka ignores the field in a
+ * request, and does not send it in the response.
  */
 
 import { array, bool, type DecodedFields, int32, int64, message, string, struct } from '../schema.js'
@@ -15,10 +15,10 @@ const ScrubRequestMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /** 'status' needs DESCRIBE on the cluster. 'scrub' and 'give-up' need ALTER. All three return the status. */
+    /** 'status' needs DESCRIBE on the cluster. The other actions need ALTER. All return the status. */
     action: string,
     /**
-     * For 'scrub', the topic to check, or null for all topics. For 'give-up', the topic whose records may be dropped.
+     * For 'scrub', the topic to check, or null for all topics. Otherwise the topic of `partition`.
      */
     topic: string.nullable().default(null),
     partition: int32.default(-1),
@@ -89,6 +89,24 @@ const ScrubStatusMessage = message({
   },
 })
 
+/** Bits whose flip would make damaged batches valid again. Each one may be wrong, so an operator must choose it. */
+const GuessesMessage = message({
+  name: 'Guesses',
+  versions: '0',
+  flexible: '0+',
+  fields: {
+    guesses: array(
+      struct({
+        /** Names the bit and the batch that would result, as in 'bit 3 of byte 90 of the batch at offset 5 (…)'. */
+        id: string,
+        /** What would change, as printable lines. Empty unless the client may read the topic. */
+        changes: array(string),
+      }),
+    ),
+  },
+})
+
+export type Guess = DecodedFields<typeof GuessesMessage.fields>['guesses'][number]
 export type ScrubRequest = DecodedFields<typeof ScrubRequestMessage.fields>
 export type ScrubStatus = DecodedFields<typeof ScrubStatusMessage.fields>
 export type OffsetRange = ScrubRequest['ranges'][number]
@@ -96,5 +114,7 @@ export type OffsetRange = ScrubRequest['ranges'][number]
 /** The request's tag and the status's tag are top-level fields of their messages. The request should list no topics. */
 export const SCRUB_REQUEST_TAG = privateMessageTag(30_020, ScrubRequestMessage)
 export const SCRUB_STATUS_TAG = privateMessageTag(30_020, ScrubStatusMessage)
+/** In a response, the guesses for the partition that the request names. With 'guess', those that may be applied. */
+export const GUESSES_TAG = privateMessageTag(30_024, GuessesMessage)
 /** Marks one of `repairs` if the broker has gone on without its `givenUp` offsets, although no operator has agreed. */
 export const LOSS_TAG = privateTag<true>(30_023, { encode: () => Uint8Array.of(1), decode: () => true })

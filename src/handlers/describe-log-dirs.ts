@@ -9,7 +9,13 @@ import { OPEN_DIRECTORIES_TAG, OPEN_QUESTION_TAG, type OpenDirectory } from '#pr
 import { ANSWER_TAG, QUESTION_TAG } from '#protocol/ottla/peer-tag.js'
 import { joinTags } from '#protocol/ottla/private-tag.js'
 import { PROBE_ANSWER_TAG, PROBE_TAG } from '#protocol/ottla/probe-tag.js'
-import { SCRUB_REQUEST_TAG, SCRUB_STATUS_TAG, type ScrubRequest } from '#protocol/ottla/scrub-tag.js'
+import {
+  GUESSES_TAG,
+  type Guess,
+  SCRUB_REQUEST_TAG,
+  SCRUB_STATUS_TAG,
+  type ScrubRequest,
+} from '#protocol/ottla/scrub-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { LogError } from '#storage/log-error.js'
@@ -55,7 +61,7 @@ type DescribedPartition = DescribeLogDirsResponse['results'][number]['topics'][n
  *            that this broker leads. A request with the tagged field of a scrub (scrub-tag.ts) or of another broker's
  *            question (peer-tag.ts, probe-tag.ts) gets only the answer to that field.
  * Needs:     DESCRIBE on the cluster; ALTER to start a scrub or give up records; CLUSTER_ACTION for a broker's
- *            question.
+ *            question; READ on the topic to see the records that a guess would change.
  * Versions:  2 flexible, 3 top-level error code, 4 total and usable bytes, 5 cordoned directories.
  */
 export const describeLogDirs = handler(
@@ -77,9 +83,15 @@ export const describeLogDirs = handler(
       }))
     }
     const scrub = SCRUB_REQUEST_TAG.read(request)
-    if (scrub !== null && scrub.action !== 'status') performAudited(services, scrub, context, permissions)
+    const chosen = GUESSES_TAG.read(request)?.guesses ?? []
+    if (scrub !== null && scrub.action !== 'status') performAudited(services, scrub, chosen, context, permissions)
     else requireCluster(permissions, DescribeLogDirs, 'DESCRIBE')
-    if (scrub !== null) return { results: [], ...SCRUB_STATUS_TAG.write(repairs.status()) }
+    if (scrub !== null) {
+      const mayRead = scrub.topic !== null && permissions.allowsQuietly('READ', 'TOPIC', scrub.topic)
+      const guesses = repairs.guessesFor(scrub).map(({ id, changes }) => ({ id, changes: mayRead ? changes : [] }))
+      const offer = guesses.length === 0 ? {} : GUESSES_TAG.write({ guesses })
+      return { results: [], ...joinTags(SCRUB_STATUS_TAG.write(repairs.status()), offer) }
+    }
 
     const working = replicas.directories.filter(one => one.offline === null && watches?.stateOf(one) !== 'stalled')
     const measuring: Promise<unknown>[] = working.flatMap(({ io }) => io.measureSpace() ?? [])
@@ -92,17 +104,18 @@ export const describeLogDirs = handler(
   },
 )
 
-/** Starts a scrub or gives up records, and writes the outcome to the audit log. Throws ApiError. */
+/** Starts a scrub, gives up records or applies guesses, and writes the outcome to the audit log. Throws ApiError. */
 function performAudited(
   { replicas, additions, audit }: DescribeLogDirsServices,
   scrub: ScrubRequest,
+  chosen: readonly Guess[],
   context: RequestContext,
   permissions: Permissions,
 ): void {
   let errorCode: ErrorCode = ErrorCode.NONE
   try {
     requireCluster(permissions, DescribeLogDirs, 'ALTER')
-    additions.repairs.perform(scrub)
+    additions.repairs.perform(scrub, chosen)
   } catch (error) {
     errorCode = errorCodeOf(error)
     throw error
@@ -111,9 +124,14 @@ function performAudited(
     const object = topic === null ? `broker ${replicas.nodeId}` : `topic ${topic}`
     const details = [
       ...ranges.map(({ fromOffset, toOffset }) => `partition ${partition} offsets ${fromOffset} to ${toOffset - 1}`),
+      ...chosen.map(({ id }) => `partition ${partition} flip ${id}`),
       ...unreachable.map(nodeId => `ignore unreachable broker ${nodeId}`),
     ]
-    audit?.writeTagged(action === 'give-up' ? 'GiveUpDamaged' : 'Scrub', [{ object, details, errorCode }], context)
+    audit?.writeTagged(
+      ['give-up', 'guess'].includes(action) ? 'GiveUpDamaged' : 'Scrub',
+      [{ object, details, errorCode }],
+      context,
+    )
   }
 }
 

@@ -1,4 +1,4 @@
-import { LOSS_TAG, type OffsetRange, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { type Guess, LOSS_TAG, type OffsetRange, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import { rebuildDerived } from '#storage/integrity/derived.js'
 import { rebuildEpochs } from '#storage/integrity/examine.js'
 import { readMended } from '#storage/integrity/flipped-bit.js'
@@ -10,6 +10,7 @@ import { ascending, unique } from '../base/lists.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { Logger, Millis } from '../runtime/ports.js'
 import { Findings } from './findings.js'
+import { describeGuess } from './guess.js'
 import { copyLog, verifyLeader } from './log-replacement.js'
 import { dropExpiredStart, settleDoubt, skipLostStart } from './lost-record.js'
 import { countLostBytes, Obstacle, requireSpace } from './obstacles.js'
@@ -40,6 +41,10 @@ export class Remedies {
   readonly suspects = new Set<number>()
   /** What an operator has given up. */
   expendable: Expendable = { ranges: [], unreachable: [] }
+  /** The ids of the guesses that an operator has chosen. */
+  chosenGuesses: readonly string[] = []
+  /** The latest guess for each damaged segment that has one. */
+  readonly #guesses = new WeakMap<Segment, Guess>()
   readonly #parts: RemedyParts
   readonly #partition: Partition
   readonly #report: RepairReport
@@ -55,6 +60,11 @@ export class Remedies {
     this.#partition = partition
     this.#report = report
     this.#beganAt = parts.now()
+  }
+
+  /** The guesses among which an operator can choose. */
+  get guesses(): Guess[] {
+    return this.#damagedSegments().flatMap(segment => this.#guesses.get(segment) ?? [])
   }
 
   /** Resolves with what has kept the task from doing all of its work, or null. Rejects with LogError. */
@@ -139,10 +149,10 @@ export class Remedies {
     const isAlone = replicas.length === 1
     const haveAllAnswered = [...findings.unreachable].every(id => expendable.unreachable.includes(id))
     const mendable: OffsetRange[] = []
-    if (haveAllAnswered && (isAlone || findings.missing.length > 0)) {
-      for (const segment of this.#damagedSegments()) mendable.push(...(await this.#mend(segment)))
-      // An obstacle may have kept us from undoing a flipped bit. A salvage would then take a wrong offset for valid.
-      if (this.#obstacle === null) await this.#salvage(findings)
+    if (isAlone || findings.missing.length > 0) {
+      for (const segment of this.#damagedSegments()) mendable.push(...(await this.#mend(segment, haveAllAnswered)))
+      // An obstacle may have kept us from mending a segment. A salvage would then take a wrong header for valid.
+      if (haveAllAnswered && this.#obstacle === null) await this.#salvage(findings)
     }
 
     // Retention drops the lost first files of a tiered log, so that the object store serves their records.
@@ -156,7 +166,7 @@ export class Remedies {
       for (const segment of this.#damagedSegments())
         this.#noteLoss(await this.#patchSegment(segment, findings, { expendable }), null)
     }
-    // Offsets are not lost if they only need a flipped bit undone, which an obstacle has delayed.
+    // Offsets are not lost if only an obstacle has delayed their mending.
     findings.missing.splice(0, Infinity, ...findings.missing.filter(range => !covers(mendable, range)))
     const [first] = findings.missing
     if (first?.fromOffset === log.logStartOffset) await dropExpiredStart(this.#parts, partition, first.toOffset)
@@ -186,12 +196,18 @@ export class Remedies {
     return new LogRepair(this.#partition.log).damagedSegments.filter(isPatchable)
   }
 
-  /** Undoes a flipped bit. Resolves with its offsets if an obstacle has prevented that. */
-  async #mend(segment: Segment): Promise<readonly OffsetRange[]> {
+  /**
+   * Mends a segment with its own bytes, if that takes no guess or an operator has chosen the guess. Resolves with the
+   * damaged offsets if an obstacle has prevented that.
+   */
+  async #mend(segment: Segment, mayWrite: boolean): Promise<readonly OffsetRange[]> {
     const { log } = this.#partition
     await log.prepareEpochs()
-    const mended = isPatchable(segment) ? await readMended(log, segment) : null
-    if (mended === null) return []
+    const { batches: mended, guess: bytes } = (isPatchable(segment) && (await readMended(log, segment))) || {}
+    const guess = bytes && describeGuess(bytes.before, bytes.after)
+    if (guess) this.#guesses.set(segment, guess)
+    else this.#guesses.delete(segment)
+    if (mended === undefined || !mayWrite || (guess && !this.chosenGuesses.includes(guess.id))) return []
     await this.#patchSegment(segment, new Findings(), { isExact: true, mended })
     return segment.isRemoved || this.#obstacle === null ? [] : segment.damage
   }
@@ -243,6 +259,8 @@ export class Remedies {
     const { isValid, gaps, segments } = plan
     const { log, replicas } = this.#partition
     const { ranges } = this.expendable
+    // If one bit explains the damage, a valid batch may have a wrong base offset.
+    if (segments.some(segment => this.#guesses.has(segment))) return false
     const isGivenUp = ({ fromOffset, toOffset }: OffsetRange): boolean => {
       const range = { fromOffset: Math.max(fromOffset, log.logStartOffset), toOffset }
       return range.fromOffset >= toOffset || covers(ranges, range)
@@ -305,7 +323,7 @@ export class Remedies {
 
   /** Throws Obstacle unless the repair may write `bytes`. An operator's command counts even if repairs are disabled. */
   async #requirePermit(bytes: number): Promise<void> {
-    const isWanted = this.#parts.isEnabled() || this.expendable.ranges.length > 0
+    const isWanted = this.#parts.isEnabled() || this.expendable.ranges.length + this.chosenGuesses.length > 0
     if (!isWanted) throw new Obstacle('disabled', 'log.repair.enable is false')
     await requireSpace(this.#partition, bytes)
   }

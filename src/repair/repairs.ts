@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert'
 import type { AnswerFields, Question } from '#protocol/ottla/peer-tag.js'
-import { LOSS_TAG, type ScrubRequest, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
+import { type Guess, LOSS_TAG, type ScrubRequest, type ScrubStatus } from '#protocol/ottla/scrub-tag.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogRepair } from '#storage/integrity/log-repair.js'
 import { entryOf } from '../base/lists.js'
@@ -287,17 +287,25 @@ export class Repairs {
 
   /**
    * Performs an operator's request: either starts a scrub, or allows a repair to drop damaged records that no replica
-   * can supply. Throws ApiError.
+   * can supply, or to apply the `chosen` guesses instead. Throws ApiError.
    */
-  perform({ action, topic, partition: index, ranges, unreachable }: ScrubRequest): void {
+  perform({ action, topic, partition: index, ranges, unreachable }: ScrubRequest, chosen: readonly Guess[] = []): void {
     if (action === 'scrub') this.scrubber.request(topic)
-    else if (action === 'give-up') {
+    else if (action === 'give-up' || action === 'guess') {
       const repair = this.#repairs.get(this.#replicas.partitionOf(topic ?? '', index))
       if (repair === undefined) return
       repair.remedies.expendable = { ranges, unreachable }
-      this.#options.logger.warn({ partition: repair.partition.name, ranges }, 'an operator gives up damaged records')
+      const bits = chosen.map(({ id }) => id)
+      repair.remedies.chosenGuesses = bits
+      const [fields, text] = action === 'guess' ? [{ bits }, 'flips bits of'] : [{ ranges }, 'gives up']
+      this.#options.logger.warn({ partition: repair.partition.name, ...fields }, `an operator ${text} damaged records`)
     } else throw apiError('INVALID_REQUEST', 'The action of the scrub request is unknown.')
     this.retry()
+  }
+
+  guessesFor({ topic, partition: index }: Pick<ScrubRequest, 'topic' | 'partition'>): readonly Guess[] {
+    const partition = this.#replicas.topics.byName(topic ?? '')?.hosted[index]
+    return (partition && this.#repairs.get(partition)?.remedies.guesses) ?? []
   }
 
   status(): ScrubStatus {

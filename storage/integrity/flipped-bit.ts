@@ -1,8 +1,10 @@
 /*
- * Undoes one flipped bit without another replica. The CRC-32C locates a bit that it covers: each single bit changes the
- * checksum in its own way, and no two bits change it like one. A bit in a base offset or a leader epoch is found by
- * trying each, until the batches fit the log. Heavier damage looks like one bit with a probability of at most 1 in
- * 4,096, at the size limit below.
+ * Looks for one flipped bit that would explain the damage of a segment. The CRC-32C locates a bit that it covers: each
+ * single bit changes the checksum in its own way. A bit in a base offset or a leader epoch is found by trying each,
+ * until the batches fit the log.
+ *
+ * Invariant: a repair never guesses at bytes. Three flipped bits can change the checksum exactly like a fourth one, and
+ * the result then has a valid checksum and wrong records. So the bit is a *guess*, which only an operator may apply.
  */
 
 import { CURRENT_MAGIC, computedCrc, magic, storedCrc } from '#protocol/records/batch.js'
@@ -20,18 +22,26 @@ const DAMAGED_BYTES_MAX = 128 * 1024
 const TRIED_BATCHES_MAX = 64
 /** The base offset, length, leader epoch, magic byte and checksum come before the bytes that the checksum covers. */
 const UNCHECKED_BITS = 8 * 21
+const EPOCH_BYTES = [12, 13, 14, 15]
 const CRC32C_POLYNOMIAL = 0x82f6_3b78
 
 /** Tells whether these are the right batches. */
 type Judge = (batches: Buffer[]) => boolean
 
+export interface Mended {
+  /** The batches that may belong into the damaged parts of the segment. */
+  readonly batches: Buffer[]
+  /** The one batch that differs from the file. Null if none does, or if it only gets the epoch that the log knows. */
+  readonly guess: { readonly before: Buffer; readonly after: Buffer } | null
+}
+
 /**
- * Returns the batches that belong into the damaged parts of a segment, if at most one bit of those parts is wrong.
+ * Returns valid batches for the damaged parts of a segment, if they differ from those parts in at most one bit.
  * Otherwise resolves with null. Rejects with LogError if the log changes meanwhile.
  *
  * One bit can make several parts look damaged, if the leader epochs were rebuilt from this segment meanwhile.
  */
-export async function readMended(log: PartitionLog, segment: Segment): Promise<Buffer[] | null> {
+export async function readMended(log: PartitionLog, segment: Segment): Promise<Mended | null> {
   const { damage } = segment
   const first = damage[0]!
   const length = damage.reduce((sum, one) => sum + one.endPosition - one.position, 0)
@@ -44,7 +54,20 @@ export async function readMended(log: PartitionLog, segment: Segment): Promise<B
     await reading.read(bytes.subarray(at, at + endPosition - position), position)
     at += endPosition - position
   }
-  return undoFlippedBit(bytes, await judgeOf(log, damage, bytes))
+  const stored = Buffer.from(bytes)
+  const batches = undoFlippedBit(bytes, await judgeOf(log, damage, bytes))
+  if (batches === null) return null
+
+  for (const after of batches) {
+    const before = stored.subarray(after.byteOffset).subarray(0, after.length)
+    const isEpoch = magic(after, 0) === CURRENT_MAGIC && EPOCH_BYTES.some(at => before[at] !== after[at])
+    if (!before.equals(after) && !(isEpoch && hasKnownEpoch(log, after))) return { batches, guess: { before, after } }
+  }
+  return { batches, guess: null }
+}
+
+function hasKnownEpoch(log: PartitionLog, batch: Buffer): boolean {
+  return leaderEpochAt(batch, 0) === log.epochOf(lastOffsetAt(batch, 0))
 }
 
 /**
@@ -63,8 +86,8 @@ async function judgeOf(log: PartitionLog, damage: readonly Damage[], bytes: Buff
   const needsEpochs = hasChecksums && fillsOffsets(damage, found, 0)
   // Intact batches win: the file of the epochs may be wrong. A rebuild drops only an epoch that cannot be right.
   if (needsEpochs) await rebuildEpochs(log)
-  const hasEpoch = (batch: Buffer): boolean => leaderEpochAt(batch, 0) === log.epochOf(lastOffsetAt(batch, 0))
-  return batches => fillsOffsets(damage, batches, gapsEnd) && (!needsEpochs || batches.every(hasEpoch))
+  return batches =>
+    fillsOffsets(damage, batches, gapsEnd) && (!needsEpochs || batches.every(one => hasKnownEpoch(log, one)))
 }
 
 /** Whether the batches have the offsets of their damaged parts, with no gap that ends after `gapsEnd`. */

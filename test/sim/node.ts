@@ -541,6 +541,7 @@ function simLogger(world: World, node: SimNode, process: SimProcess): Logger {
     if ('err' in fields && fields.err instanceof AssertionError) world.fail(fields.err)
     if (ALARMS.includes(message) && !node.isStandIn) world.damage.alarmed(node, fields)
     if (message === 'repaired a replica') world.coverage.count('damage: repaired by a node')
+    if (message === 'repaired a replica') world.damage.guesses.repaired(node)
     if (level === 'error' || level === 'fatal') world.onErrorLine(process.name, message, fields)
   }
   const ignore = (): void => {}

@@ -83,7 +83,7 @@ function lossFinding(replicas: readonly Damage[]): Finding {
     problem,
     fix: `If you have a copy of the damaged file, stop node ${first.node}, put the file back, and start the node.`,
     alternative: {
-      text: 'Otherwise give up only these records, so that consumers go on. The command asks first, and keeps the damaged files:',
+      text: 'Otherwise give up only these records, so that consumers go on. The command asks first, keeps the damaged files, and offers to flip a bit if that may repair them:',
       commands: [giveUpCommand(first)],
     },
     stopsReadsOf,

@@ -12,6 +12,7 @@ import type { SimNode } from '../node.js'
 import { AIMED_POWER_FAULTS } from '../power-faults.js'
 import type { World } from '../world.js'
 import { isOffsetIndexOf, isQuorumState, isTimeIndexOf, liveOffsets } from './file-contents.js'
+import { GuessOperator } from './guesses.js'
 import { hasChecksums, isIntactIn } from './scars.js'
 import { TABLE_PARTITION, Table } from './table.js'
 
@@ -36,6 +37,7 @@ const POWER_FAULTS = [
  */
 export class DamageChecker {
   readonly table = new Table()
+  readonly guesses: GuessOperator
   readonly #world: World
   /** How many damaged files and injected I/O errors each replica has had, by `<node> <partition>`. */
   readonly #harmed = new Map<string, number>()
@@ -50,6 +52,7 @@ export class DamageChecker {
 
   constructor(world: World) {
     this.#world = world
+    this.guesses = new GuessOperator(world)
   }
 
   isScarred(nodeId: number, partition: string): boolean {
@@ -87,7 +90,7 @@ export class DamageChecker {
 
   /**
    * Returns whether the cluster can survive if the file at `path` gets this content, or is deleted (null). Each batch
-   * that would be damaged must have a safe copy on another node, unless the only replica can undo the damage.
+   * that would be damaged must have a safe copy on another node, unless the only replica can offer the right guess.
    */
   isSurvivable(node: SimNode, path: string, content: Buffer | null): boolean {
     const { logs } = this.#world
@@ -260,6 +263,11 @@ export class DamageChecker {
     const offsets = hit.length === 0 ? '' : `, offsets ${hit[0]!.baseOffset} to ${hit.at(-1)!.lastOffset} are damaged`
     const at = content === null ? 0 : before.findIndex((byte, index) => byte !== content[index])
     this.#world.note(`n${id}`, `damage: ${path} ${harm} at byte ${at} of ${before.length}${offsets}`)
+    if (file !== undefined && content !== null && this.#isMendable(node, file, content)) {
+      // The log's epoch history tells the right leader epoch, so that takes no guess.
+      const isEpoch = hit.some(found => epochIn(content, found) !== found.leaderEpoch)
+      this.guesses.flipped(node, path, isEpoch ? null : before)
+    }
     // Flush the file first, as the operating system may do at any time. Then a power failure cannot undo the damage,
     // and the simulator need not model that case.
     // Without `quorum-synced`, damage in the metadata log would look like a torn write after a power failure.

@@ -26,6 +26,10 @@ for (const replicas of [[1, 2, 3], [1]]) {
       const damaged = await DamagedCluster.start(t, {}, {}, replicas)
       damaged.flip(1, baseOffset + 2, damaged.batchBytes - 2, 8)
       assert.deepEqual(await fetchValues(damaged, baseOffset), ALL.slice(baseOffset, baseOffset + 2))
+      if (replicas.length === 1) {
+        await damaged.cluster.until(() => damaged.guesses(1).length > 0)
+        damaged.choose(1)
+      }
       await damaged.whenRepaired(1)
       assert.deepEqual(await fetchValues(damaged, baseOffset), ALL.slice(baseOffset, baseOffset + 4))
     })

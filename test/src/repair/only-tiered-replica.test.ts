@@ -87,7 +87,7 @@ test('local retention sets a damaged segment aside, and goes on, if the store ha
   assert.deepEqual(kept, [[1, 2]])
 })
 
-test('a flipped bit that may not be undone holds uploads back only until local retention is due', async t => {
+test('a flipped bit that waits for an operator holds uploads back only until local retention is due', async t => {
   const node = await TieredNode.start(t, {}, { ...KEEPS_LOCAL, ...PAUSED })
   await node.fill(3)
   await restartWith(node, path => writeFileSync(path, readFileSync(path).fill(1, 200, 201)), {

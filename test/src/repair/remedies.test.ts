@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { batchOf, records } from '../../storage/support.js'
@@ -176,39 +176,92 @@ test('a search by time in a damaged segment gets an error that clients retry, un
   assert.equal((await search()).errorCode, ErrorCode.CORRUPT_MESSAGE)
 })
 
-test('the only replica undoes one flipped bit anywhere in a batch', async t => {
+for (const [place, at] of Object.entries({ 'base offset': 6, length: 11, magic: 16, checksum: 18, value: 70 })) {
+  test(`the only replica flips a bit of the ${place} back only when an operator chooses that`, async t => {
+    const c = await DamagedCluster.start(t, {}, {}, [1])
+    const intact = c.node(1).disk.readFile(c.fileOf(5))
+    c.flip(1, 5, at, 4)
+    const damaged = c.node(1).disk.readFile(c.fileOf(5))
+    await c.scrub(1)
+    assert.deepEqual(c.node(1).disk.readFile(c.fileOf(5)), damaged)
+    assert.deepEqual(c.status(1).damaged[0]!.missing, [range(5, 6)])
+    assert.match(c.guesses(1)[0]!.id, new RegExp(`^bit 2 of byte ${at} of the batch at offset 5 `))
+
+    c.choose(1)
+    await c.whenRepaired(1)
+    assert.deepEqual(c.node(1).disk.readFile(c.fileOf(5)), intact)
+  })
+}
+
+test('the only replica restores a leader epoch by itself, because its epoch history has the right one', async t => {
   const c = await DamagedCluster.start(t, {}, {}, [1])
   const intact = c.node(1).disk.readFile(c.fileOf(5))
-  const places = { 'base offset': 6, length: 11, 'leader epoch': 15, magic: 16, checksum: 18, value: c.batchBytes - 2 }
-  for (const [place, at] of Object.entries(places)) {
-    c.flip(1, 5, at, 4)
-    await c.scrub(1)
-    assert.deepEqual(c.node(1).disk.readFile(c.fileOf(5)), intact, place)
-  }
-  assert.deepEqual(c.repairs(1), Array(6).fill('5 from '))
+  c.flip(1, 5, 15, 4)
+  await c.scrub(1)
+  assert.deepEqual(c.node(1).disk.readFile(c.fileOf(5)), intact)
+  assert.deepEqual(c.repairs(1), ['5 from '])
 })
 
-test('a flipped bit is not undone while a replica that may have the batch is silent', async t => {
-  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
-  await c.stop(2)
-  for (const id of [1, 2]) c.flip(id, 5, undefined, 1)
+test('the choice of one guess does not apply another one', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  for (const offset of [1, 5]) c.flip(1, offset, undefined, 1)
   await c.scrub(1)
-  assert.deepEqual(c.status(1).damaged[0]!.unreachable, [2])
+  c.choose(1, c.guesses(1).slice(1))
+  await c.cluster.clock.advance(1000)
+  assert.deepEqual(c.status(1).damaged[0]!.missing, [range(1, 2)])
+})
 
-  await c.cluster.finish(c.node(2).start())
+test('a chosen guess is applied even if repairs are disabled', async t => {
+  const c = await DamagedCluster.start(t, {}, { 'log.repair.enable': 'false' }, [1])
+  c.flip(1, 5, undefined, 1)
+  await c.scrub(1)
+  c.choose(1)
   await c.whenRepaired(1)
   assert.deepEqual(c.values(1), ALL)
 })
 
-test('a wrong base offset that waits for space is not taken for a gap of compaction', async t => {
+test('a chosen guess waits for a silent replica, unless the operator gives that replica up', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  await c.stop(2)
+  c.flip(1, 5, undefined, 1)
+  await c.scrub(1)
+  c.choose(1)
+  await c.cluster.clock.advance(1000)
+  assert.deepEqual(c.status(1).damaged[0]!.unreachable, [2])
+
+  c.choose(1, c.guesses(1), [2])
+  await c.whenRepaired(1)
+  assert.deepEqual(c.values(1), ALL)
+})
+
+test('other damaged replicas copy the batch that one replica has guessed', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1, 2])
+  for (const id of [1, 2]) c.flip(id, 5, undefined, id)
+  await c.scrub(1, 2)
+  c.choose(1)
+  await c.whenRepaired(2)
+  assert.deepEqual({ values: c.values(2), repairs: c.repairs(2) }, { values: ALL, repairs: ['5 from 1'] })
+})
+
+async function withWrongOffset(t: TestContext): Promise<DamagedCluster> {
   const c = await DamagedCluster.start(t, { 'cleanup.policy': 'compact' }, { 'log.cleaner.enable': 'false' }, [1])
-  c.setFreeBytes(1, 0)
   c.flip(1, 3, 7, 4)
   await c.scrub(1)
-  assert.match(c.status(1).damaged[0]!.obstacle, /free space/)
-  c.setFreeBytes(1, 500_000_000)
-  await c.whenRepaired(1)
+  return c
+}
+
+test('a wrong base offset that waits for an operator is not taken for a gap of compaction', async t => {
+  const c = await withWrongOffset(t)
+  const [before, after] = c.guesses(1)[0]!.changes
+  assert.match(`${before} ${after}`, /^Before: offset 7, .* After: {2}offset 3, /)
   assert.deepEqual(c.lines(1, /segments have changed/), [])
+})
+
+test('giving up drops a batch that has a guess, and does not apply the guess', async t => {
+  const c = await withWrongOffset(t)
+  await c.ask(1, { action: 'give-up', topic: 't', partition: 0, ranges: c.status(1).damaged[0]!.missing })
+  await c.whenRepaired(1)
+  assert.deepEqual(c.values(1), ALL.toSpliced(3, 1))
 })
 
 test('folders of two partitions that were swapped are put aside, and fetched again', async t => {
@@ -285,10 +338,10 @@ test('the only replica skips the end of a file that is cut while it runs, even i
   assert.deepEqual(c.values(1), ALL.toSpliced(6, 2))
 })
 
-test('a flipped bit that waits to be undone is not reported as a loss', async t => {
+test('a leader epoch that waits to be restored is not reported as a loss', async t => {
   const c = await DamagedCluster.start(t, {}, { 'log.repair.enable': 'false' }, [1])
   c.flip(1, 1)
-  c.flip(1, 5, undefined, 1)
+  c.flip(1, 5, 15, 4)
   await c.scrub(1)
   const { missing, obstacle } = c.status(1).damaged[0]!
   assert.deepEqual({ missing, obstacle }, { missing: [range(1, 2)], obstacle: 'log.repair.enable is false' })
@@ -333,4 +386,15 @@ test('a follower goes on after its leader has repaired a base offset that went b
   await c.whenRepaired(1)
   await c.cluster.clock.advance(3000)
   assert.deepEqual(c.values(3), [...ALL, 'last'])
+})
+
+test('three flipped bits that look like a fourth one reach no consumer', async t => {
+  const c = await DamagedCluster.start(t, {}, {}, [1])
+  c.roll([1])
+  await c.produce('x'.repeat(2000))
+  for (const bit of [0, 767, 2524]) c.flip(1, 12, 800 + (bit >> 3), 1 << (bit & 7))
+  const damaged = c.node(1).disk.readFile(c.fileOf(12))
+  await c.scrub(1)
+  assert.equal(await c.fetchError(1, 12), ErrorCode.CORRUPT_MESSAGE)
+  assert.deepEqual(c.node(1).disk.readFile(c.fileOf(12)), damaged)
 })

@@ -64,7 +64,7 @@ export class DamagedCluster {
     return `/a/t-0/${offsetName(offset - (offset % 4))}.log`
   }
 
-  /** Flips bits in the batch at `offset`. By default, these are two bits of the value, which no replica can undo alone. */
+  /** Flips bits in the batch at `offset`. By default, these are two bits of the value, for which no replica has a guess. */
   flip(id: number, offset: number, at = this.batchBytes - 2, mask = 3): void {
     flip(this.node(id).disk, this.fileOf(offset), (offset % 4) * this.batchBytes + at, mask)
   }
@@ -94,6 +94,15 @@ export class DamagedCluster {
 
   repairer(id: number) {
     return this.node(id).broker.parts!.broker!.additions.repairs
+  }
+
+  guesses(id: number) {
+    return this.repairer(id).guessesFor({ topic: 't', partition: 0 })
+  }
+
+  /** Chooses guesses of a node, as an operator does. */
+  choose(id: number, guesses = this.guesses(id), unreachable: number[] = []): void {
+    this.repairer(id).perform({ action: 'guess', topic: 't', partition: 0, ranges: [], unreachable }, guesses)
   }
 
   status(id: number) {

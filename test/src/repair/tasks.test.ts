@@ -231,14 +231,16 @@ test('a repair that has found something ends with a sync', async t => {
   assert.equal(mock.callCount() - before, 1)
 })
 
-test('a flipped bit is undone only after the other replicas have failed to supply it', async () => {
+test('a flipped bit is offered only after the other replicas have failed to supply it', async () => {
   for (const missing of [[], [range(5, 6)]]) {
     const made = await reopen(await filled(), disk => flip(disk, fileOf(4, '.log'), 2 * BATCH_BYTES - 2))
     await examineAll(made.log)
     const findings = new Findings()
     findings.missing.push(...missing)
-    await begin(made).run({ type: 'keep', findings })
-    assert.deepEqual(damageOf(made.log), [missing.length === 0 ? 'batches 5-6' : 'derived 8-8'])
+    const { run, remedies } = begin(made)
+    await run({ type: 'keep', findings })
+    assert.deepEqual(damageOf(made.log), ['batches 5-6'])
+    assert.equal(remedies.guesses.length, missing.length)
   }
 })
 

@@ -58,7 +58,7 @@ test('a wrong base offset is sought among at most 64 valid batches', () => {
 
 const mendedOf = async (log: PartitionLog, index: number) => {
   await examineAll(log)
-  return readMended(log, log.state.segments[index]!)
+  return (await readMended(log, log.state.segments[index]!))?.batches ?? null
 }
 
 test('without a digest, the offsets and the epoch history decide', async () => {
@@ -87,7 +87,7 @@ test('a batch that does not have all missing offsets is mended only where the lo
   new LogRepair(log).noteGap(14)
   assert.equal(await readMended(log, segment), null)
   new LogRepair(log).noteGap(15)
-  assert.deepEqual(await readMended(log, segment), [batchAt(13)])
+  assert.deepEqual((await readMended(log, segment))?.batches, [batchAt(13)])
   segment.changeDamage('examine', [{ ...segment.damage[0]!, fromOffset: 14 }])
   assert.equal(await readMended(log, segment), null)
 })

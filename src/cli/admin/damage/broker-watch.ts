@@ -1,7 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
-import type { Tagged } from '#protocol/ottla/private-tag.js'
+import { joinTags, type Tagged } from '#protocol/ottla/private-tag.js'
 import {
+  GUESSES_TAG,
+  type Guess,
   LOSS_TAG,
   SCRUB_REQUEST_TAG,
   SCRUB_STATUS_TAG,
@@ -32,6 +34,8 @@ export class BrokerWatch {
   earlierLosses: Repair[] = []
   /** How many finished repairs, of any topic, are missing from `repairs`. A response lists only the latest repairs. */
   unlistedRepairs = 0
+  /** The guesses for the partition that the last request has named. */
+  guesses: Guess[] = []
   /** Null before the first response. */
   status: ScrubStatus | null = null
   /** Once this is set, the broker gets no more requests, and `status` is out of date. */
@@ -72,8 +76,11 @@ export class BrokerWatch {
   }
 
   /** Sends a request, and keeps the status in its response. Rejects only if the user lacks the permission. */
-  async send(request: Pick<ScrubRequest, 'action'> & Partial<ScrubRequest>): Promise<void> {
-    const response = await this.#ask(SCRUB_REQUEST_TAG.write({ ranges: [], unreachable: [], ...request }))
+  async send(request: Pick<ScrubRequest, 'action'> & Partial<ScrubRequest>, more: Tagged = {}): Promise<void> {
+    const response = await this.#ask(
+      joinTags(SCRUB_REQUEST_TAG.write({ ranges: [], unreachable: [], ...request }), more),
+    )
+    this.guesses = GUESSES_TAG.read(response ?? {})?.guesses ?? []
     if (response !== null) this.#keep(SCRUB_STATUS_TAG.read(response))
   }
 
@@ -140,9 +147,13 @@ export async function watchBrokers(
 }
 
 /** Reads the status of all brokers again and again, until `isDone` returns true. */
-export async function pollBrokers(watches: readonly BrokerWatch[], isDone: () => boolean): Promise<void> {
+export async function pollBrokers(
+  watches: readonly BrokerWatch[],
+  isDone: () => boolean,
+  of?: TopicPartition,
+): Promise<void> {
   await poll(Infinity, POLL_MS, async () => {
-    await Promise.all(watches.map(watch => watch.send({ action: 'status' })))
+    await Promise.all(watches.map(watch => watch.send({ action: 'status', ...of })))
     return isDone()
   })
 }

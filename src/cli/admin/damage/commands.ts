@@ -22,6 +22,7 @@ export function addDamageCommands(add: (syntax: string) => Command, run: RunTask
     .description('drop records that are corrupt on all replicas, so that consumers can continue')
     .requiredOption('--topic <topic>', 'the topic', once(nonEmpty))
     .requiredOption('-p, --partition <number>', 'the partition', once(integer(0)))
+    .option('--flip-bit', 'keep the records, and flip the bit that the command offers; this is a guess')
     .option('--ignore-unreachable', 'drop the records even if an unreachable replica may still have them')
     .action(run(lazy(async () => (await import('./give-up.js')).giveUpDamaged)))
 }

@@ -1,16 +1,20 @@
-/** `ottla cluster give-up-damaged`: lists the records that are damaged on every replica, and then drops them. */
+/**
+ * `ottla cluster give-up-damaged`: lists the records that are damaged on every replica, and then drops them. If one
+ * flipped bit would explain the damage, the command offers to flip it instead.
+ */
 
-import type { ScrubRequest } from '#protocol/ottla/scrub-tag.js'
+import { GUESSES_TAG, type ScrubRequest } from '#protocol/ottla/scrub-tag.js'
 import { ascending, unique } from '../../../base/lists.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { getPartitions, nameOf, type TopicPartition } from '../../../kafka-client/partitions.js'
 import { covers } from '../../../repair/offset-ranges.js'
-import { nodesText, sentence } from '../../../runtime/text.js'
+import { nodesText, printable, sentence } from '../../../runtime/text.js'
 import { mergeRanges, obstacleText, offsetsText } from '../../../tools/doctor/damage.js'
 import type { AdminSession } from '../session.js'
 import { type BrokerWatch, pollBrokers, watchBrokers } from './broker-watch.js'
 
 interface Options extends TopicPartition {
+  readonly flipBit?: boolean
   readonly ignoreUnreachable?: boolean
   readonly yes?: boolean
 }
@@ -20,9 +24,12 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   const name = nameOf(options)
   const [info] = await getPartitions(session.client, [topic], [partition])
   const watches = await watchBrokers(session.client, ascending(info!.replicas), one => nameOf(one) === name)
-  const loss = await readLoss(session, watches)
+  const loss = await readLoss(session, watches, options)
   const { ranges, unreachable } = loss
-  const plan = { topic, partition, ...loss, repairs: [] }
+  // Only one replica applies its guesses. The others then copy the result, so all get the same records.
+  const guesser = watches.find(watch => watch.guesses.length > 0 && watch.damaged[0]?.missing.length)
+  const guesses = guesser?.guesses ?? []
+  const plan = { topic, partition, ...loss, guesses, repairs: [] }
   if (ranges.length === 0) {
     const gaps = watches.flatMap(watch => watch.unchecked).map(({ message }) => message)
     if (unreachable.length > 0) gaps.push('Run this again when all replicas respond.')
@@ -34,16 +41,31 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
     `No replica${unreachable.length > 0 ? ' that responds' : ''} has ${offsetsText(ranges)} of ${name} intact.`,
     ...loss.damaged.map(({ node, reason }) => `  Node ${node}: ${sentence(reason)}`),
     ...(unreachable.length > 0 ? [`The records may be intact on ${nodesText(unreachable)}.`] : []),
+    ...(guesser === undefined ? [] : offerLines(guesser, options)),
   ]
   if (unreachable.length > 0 && !options.ignoreUnreachable) {
     await session.show(plan, lines)
     throw new Failure(`nothing was changed: bring ${nodesText(unreachable)} back, or add --ignore-unreachable`)
   }
-  if (!(await session.confirm(`give up ${offsetsText(ranges)} of ${name} for good`, plan, lines))) return
+  if (options.flipBit && guesser === undefined)
+    throw new Failure(`nothing was changed: no single bit explains the damage of ${name}`)
+  const action = options.flipBit ? `change ${name} on a guess` : `give up ${offsetsText(ranges)} of ${name} for good`
+  if (!(await session.confirm(action, plan, lines))) return
   // The user may have taken long to confirm. Check that no further replica has become unreachable meanwhile, because it
   // may have the records.
-  if ((await readLoss(session, watches)).unreachable.some(node => !unreachable.includes(node))) {
+  if ((await readLoss(session, watches, options)).unreachable.some(node => !unreachable.includes(node))) {
     throw new Failure(`nothing was changed: a replica of ${name} has stopped responding meanwhile`)
+  }
+
+  if (options.flipBit) {
+    const place = { topic, partition }
+    await guesser!.send({ action: 'guess', ...place, unreachable }, GUESSES_TAG.write({ guesses }))
+    // The broker reports missing offsets, unreachable replicas or an obstacle only after its next attempt has ended.
+    await pollBrokers([guesser!], () => guesser!.hasTriedRepairs, place)
+    const isFlipped = guesser!.failure === null && !guesser!.guesses.some(({ id }) => id === guesses[0]!.id)
+    const done = isFlipped ? [`Flipped on node ${guesser!.node}. Check these records, because they are a guess.`] : []
+    await session.show({ ...plan, repairs: guesser!.repairs }, [...(options.yes ? lines : []), ...done])
+    return expectRepaired([guesser!], name)
   }
 
   const targets = watches.filter(watch => watch.failure === null && watch.damaged.length > 0)
@@ -56,6 +78,22 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
   const result = repaired.length === 0 ? [] : [done, ...adviceLines(session, topic)]
   // With --yes, `confirm` has not printed the loss, so print it with the result.
   await session.show({ ...plan, repairs }, [...(options.yes ? lines : []), ...result])
+  expectRepaired(targets, name)
+}
+
+function offerLines({ node, guesses }: BrokerWatch, { flipBit }: Options): string[] {
+  const hidden = ['To see the records, you need the Read ACL on the topic.']
+  return [
+    ...guesses.flatMap(({ id, changes }) => [
+      `Node ${node} can flip ${printable(id)}, which makes that batch valid:`,
+      ...(changes.length > 0 ? changes : hidden).map(line => `  ${printable(line)}`),
+    ]),
+    'This is a guess. If several bits are damaged, consumers would get wrong records with a valid checksum.',
+    ...(flipBit ? [] : ['To keep the records and apply the guess, run this command with --flip-bit.']),
+  ]
+}
+
+function expectRepaired(targets: readonly BrokerWatch[], name: string): void {
   const unfinished = targets.find(watch => watch.damaged.length > 0)
   if (unfinished === undefined) return
   const [damage] = unfinished.damaged
@@ -65,9 +103,9 @@ export async function giveUpDamaged(session: AdminSession, options: Options): Pr
 }
 
 /** Waits until each damaged replica has tried to repair itself, and returns the offsets that are still missing. */
-async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatch[]) {
+async function readLoss({ terminal }: AdminSession, watches: readonly BrokerWatch[], { topic, partition }: Options) {
   terminal.progress('Waiting for repairs')
-  await pollBrokers(watches, () => watches.every(watch => watch.hasTriedRepairs))
+  await pollBrokers(watches, () => watches.every(watch => watch.hasTriedRepairs), { topic, partition })
   const damaged = watches.flatMap(watch => (watch.failure === null ? watch.damaged : []))
   // A broker that does not support scrubbing can still serve records for a repair, so we do not count it as
   // unreachable. If a damaged replica cannot reach that broker, the replica reports this in `unreachable`.

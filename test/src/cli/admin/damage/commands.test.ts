@@ -10,11 +10,10 @@ import { commandsFor } from '../run.js'
 const folder = testFolder()
 const SEGMENT = 'orders-0/00000000000000000000.log'
 
-/** Flips a bit of a record's value. */
-function flip(file: string, value: string): void {
+/** Flips bits of a record's value. By default these are two, for which no replica has a guess. */
+function flip(file: string, value: string, mask = 3): void {
   const bytes = readFileSync(file)
-  // Change two bits, because a replica can undo one by itself.
-  bytes[bytes.indexOf(value)]! ^= 3
+  bytes[bytes.indexOf(value)]! ^= mask
   writeFileSync(file, bytes, { flag: 'r+' })
 }
 
@@ -44,6 +43,49 @@ test('an operator repairs one damaged replica, and gives up a record that is dam
   assert.equal((await json('cluster give-up-damaged --topic orders -p 0 --yes')).repairs.length, 3)
   assert.match(await ok('cluster scrub'), /Found no damage/)
   assert.equal(await ok('consume orders --raw --allow-gaps'), 'firstsecondfourth')
+})
+
+const GIVE_UP = 'cluster give-up-damaged --topic orders -p 0'
+
+/** Starts a broker whose only record has turned from `amount=100` into `amount=900`, and lets it find that. */
+async function withFlippedAmount(name: string, mask = 8, options = {}) {
+  const kafka = await startBroker({ dataDirectory: join(folder.path, name), topics: ['orders'], options })
+  await kafka.produce('orders', ['\u001b[2J amount=100'])
+  flip(join(folder.path, name, SEGMENT), '100', mask)
+  await commandsFor(kafka).fails('cluster scrub', 1, /damage remains in 1 replica/)
+  return kafka
+}
+
+test('give-up-damaged shows what a flipped bit would change, and calls it a guess', async () => {
+  await using kafka = await withFlippedAmount('offer')
+  const offer = await commandsFor(kafka).ok(`${GIVE_UP} --dry-run`)
+  assert.match(offer, /Before: offset 0, .* value "\\x1b\[2J amount=900"\n {2}After: .* value "\\x1b\[2J amount=100"/)
+  assert.match(offer, /This is a guess\..*\n.*--flip-bit/)
+})
+
+test('give-up-damaged --flip-bit applies the guess after a confirmation', async () => {
+  await using kafka = await withFlippedAmount('choice')
+  const { ok, fails } = commandsFor(kafka)
+  await fails(`${GIVE_UP} --flip-bit`, 2, /add --yes to change orders-0 on a guess/)
+  assert.match(await ok(`${GIVE_UP} --flip-bit --yes`), /Flipped on node 1/)
+  assert.match(await ok('consume orders --raw'), /amount=100$/)
+})
+
+test('give-up-damaged --flip-bit drops nothing if there is no guess', async () => {
+  await using kafka = await withFlippedAmount('no-guess', 3)
+  const { fails } = commandsFor(kafka)
+  await fails(`${GIVE_UP} --flip-bit --yes`, 1, /nothing was changed: no single bit explains/)
+  await fails('cluster scrub', 1, /damage remains in 1 replica/)
+})
+
+test('a guess shows no records to a user who may not read the topic', async () => {
+  const options = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' }
+  await using kafka = await withFlippedAmount('hidden', 8, { ...options, 'allow.everyone.if.no.acl.found': true })
+  const { ok } = commandsFor(kafka)
+  await ok('acls create --principal ANONYMOUS --operation describe --topic orders --force')
+  const offer = await ok(`${GIVE_UP} --dry-run`)
+  assert.match(offer, /you need the Read ACL/)
+  assert.doesNotMatch(offer, /amount/)
 })
 
 test('scrub needs the permission to alter the cluster', async () => {
