@@ -69,7 +69,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'applies no guess that an operator has chosen',
-    seed: 11,
+    seed: 18,
     nodes: 1,
     file: 'src/repair/remedies.js',
     find: '!this.chosenGuesses.includes(guess.id)',
@@ -79,7 +79,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'flips a bit of the only replica unasked',
-    seed: 11,
+    seed: 18,
     nodes: 1,
     file: 'src/repair/remedies.js',
     find: '!this.chosenGuesses.includes(guess.id)',
