@@ -15,8 +15,8 @@ import {
   open,
   reopen,
 } from '../../storage/integrity/support.js'
-import { fileOf } from '../../storage/log/support.js'
-import { put, type Rig, records } from '../../storage/support.js'
+import { fileOf, follow } from '../../storage/log/support.js'
+import { put, type Rig, records, startMs } from '../../storage/support.js'
 import { tiered } from '../../storage/tiered-support.js'
 import { type Answering, amongPeers } from './mock-peers.js'
 
@@ -242,6 +242,18 @@ test('a flipped bit is offered only after the other replicas have failed to supp
     assert.deepEqual(damageOf(made.log), ['batches 5-6'])
     assert.equal(remedies.guesses.length, missing.length)
   }
+})
+
+test('a batch that a bit has moved within a gap of compaction is not salvaged while there is a guess', async () => {
+  const made = open(undefined, COMPACTED)
+  follow(made.log, Buffer.concat([batchAt(0), batchAt(4), batchAt(9)]))
+  made.log.roll(startMs)
+  flip(made.disk, fileOf(0, '.log'), BATCH_BYTES + 7, 2)
+  await examineAll(made.log)
+  const { run, remedies } = begin(made, undefined, [1])
+  await run({ type: 'keep', findings: new Findings() })
+  assert.deepEqual(damageOf(made.log), ['batches 0-10'])
+  assert.equal(remedies.guesses.length, 1)
 })
 
 /** Runs `keep` for a tiered log in which the segment at `baseOffset` is empty. */

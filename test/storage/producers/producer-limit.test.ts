@@ -70,6 +70,14 @@ test('a producer makes room after ten idle minutes, in whichever log it is, and 
   assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [2, 3, 4], second: [] })
 })
 
+test('a round of evictions ends at the first producer that is not idle', () => {
+  const { first, time } = twoLogs(200)
+  write(first, 0)
+  time.seconds = 601
+  for (const id of idsFrom(1, 200)) write(first, id)
+  assert.deepEqual(idsOf(first), idsFrom(1, 200))
+})
+
 for (const [name, baseSequence] of Object.entries({ 'a new batch': 1, 'a retry': 0 })) {
   test(`${name} starts the ten minutes again`, () => {
     const { first, time } = twoLogs(1)
