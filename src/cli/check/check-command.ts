@@ -5,7 +5,7 @@ import { addImportOptions } from '../admin/records/import-options.js'
 import { duration, integer, listed, nonEmpty, once, timeout } from '../flag-values.js'
 import type { CheckFlags } from './run-check.js'
 
-const ALLOW = 'behaviour that is intended, and may pass: start-at-end, out-of-order, weak-acks, overlap'
+const ALLOW = 'behaviour that is intended, and may pass: start-at-end, out-of-order, weak-acks, overlap, reads-back'
 
 export function addCheck(program: Command): void {
   const text = once(nonEmpty)
@@ -42,7 +42,7 @@ export function addCheck(program: Command): void {
     )
     .option(
       '--dead-letter <topics>',
-      'retry and dead letter topics; a record sent there counts as finished',
+      'retry and dead letter topics; a record there is finished, unless the consumer reads that topic',
       listed(nonEmpty),
     )
     .option('--exactly-once', 'fail if a record is finished twice')

@@ -38,6 +38,10 @@ const GENERAL = {
   aborted: 'After you abort a transaction, seek back to the committed offsets.',
   deadLetter: 'The broker refused a dead letter, and the consumer ignored that error.',
   awaitDeadLetter: 'Commit only after the dead letter is acknowledged.',
+  retry:
+    'The retry was committed before it was finished. Await the delay and the work in the handler, or pause the ' +
+    'partition until the retry is due: a timer dies with the process. Move a retry that fails to the next topic, and ' +
+    'set auto.offset.reset=earliest for retry topics.',
   outage:
     'The errors lasted for a few seconds, and the consumer gave the record up. Keep retrying, or after the last ' +
     'retry, write the record to a dead letter topic, or exit without a commit.',
@@ -92,6 +96,7 @@ interface Row {
  * not told to do so.
  */
 const LOSSES: readonly Row[] = [
+  { when: { isRetry: true }, advice: () => [[GENERAL.retry], [GENERAL.grace]] },
   { when: { passing: 'skipped' }, advice: (_, client) => [[client.resume ?? GENERAL.resume]] },
 
   // No commit was seen to come too early, and we know what has happened to the record.

@@ -23,7 +23,7 @@ export const SCENARIO_NAMES: readonly CheckScenario[] = [
 export const SINK_SCENARIOS: readonly CheckScenario[] = ['slow-work', 'work-error']
 /** This many scenarios at the start of `SCENARIO_NAMES` keep their order. */
 const ORDERED = 4
-const ALLOWANCES: readonly CheckAllowance[] = ['start-at-end', 'out-of-order', 'weak-acks', 'overlap']
+const ALLOWANCES: readonly CheckAllowance[] = ['start-at-end', 'out-of-order', 'weak-acks', 'overlap', 'reads-back']
 const FIELDS = [
   ...['doneCommand', 'dependencies', 'outage', 'filter', 'allow'],
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],

@@ -11,7 +11,7 @@ export type CheckScenario =
   | 'lost-response'
 
 /** Behaviour that keeps a consumer from passing, unless `allow` declares it as intended. */
-export type CheckAllowance = 'start-at-end' | 'out-of-order' | 'weak-acks' | 'overlap'
+export type CheckAllowance = 'start-at-end' | 'out-of-order' | 'weak-acks' | 'overlap' | 'reads-back'
 
 /**
  * Describes the consumer to check. Set exactly one of `done`, `doneCommand`, `output` and `finished`: they tell the
@@ -35,7 +35,7 @@ export interface CheckOptions {
   readonly output?: string | undefined
   /** Returns the keys of all finished records, oldest first. A key appears twice if it was finished twice. */
   readonly finished?: (() => Iterable<string | number> | Promise<Iterable<string | number>>) | undefined
-  /** Retry and dead letter topics. A record counts as finished once a record with its key appears in one of them. */
+  /** Retry and dead letter topics. A record whose key appears in one is finished, unless the consumer reads it. */
   readonly deadLetters?: readonly string[] | undefined
   /**
    * The names of environment variables with the URL or HOST:PORT of a database or service that the work uses. The
@@ -71,6 +71,7 @@ export interface CheckOptions {
    * - 'start-at-end': it skips the records of a partition that has no committed offset;
    * - 'out-of-order': it finishes the records of one key in another order;
    * - 'weak-acks': it writes with acks=0 or acks=1;
+   * - 'reads-back': it consumes its output or its dead letters, but the records there are final;
    * - 'overlap': it works on several records of a partition at once, and the check cannot hold one of them up.
    */
   readonly allow?: readonly CheckAllowance[] | undefined

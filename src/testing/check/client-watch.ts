@@ -1,9 +1,12 @@
 /** Reads the requests of the consumer, and finds the commits among them. */
 
 import { entryOf } from '../../base/lists.js'
+import { nameOf } from '../../kafka-client/partitions.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { ServerConnection } from '../../server/connection.js'
 import { type ApiBody, type ClientRequest, readRequestBody } from '../../services/trace/client-request.js'
+import type { CheckPlan } from './check-plan.js'
+import type { CheckTarget } from './check-target.js'
 
 /** The offsets [from, to) of a partition that a commit marks as consumed. */
 export interface CommittedRange {
@@ -12,6 +15,10 @@ export interface CommittedRange {
   readonly to: number
   /** Describes the commit for a report, such as 'OffsetCommit of offset 21'. */
   readonly text: string
+}
+
+export interface TopicRange extends CommittedRange {
+  readonly topic: string
 }
 
 /** The facts about a client request that the check needs. */
@@ -24,6 +31,8 @@ export interface SeenRequest {
    * The offsets that the request commits for the checked topic and group. Empty if the request is not such a commit.
    */
   readonly ranges: readonly CommittedRange[]
+  /** Those offsets, and the ones that any group commits for the dead letter topics and the output topic. */
+  readonly allRanges: readonly TopicRange[]
   /** The partitions that the consumer fetches for the first time since it started, each with its fetch offset. */
   readonly starts: readonly (readonly [partition: number, offset: number])[]
 }
@@ -38,6 +47,11 @@ export class ClientWatch {
   readonly groups = new Set<string>()
   readonly topics = new Set<string>()
   readonly fetched = new Set<number>()
+  /** The topics of the check that the consumer has fetched, and those for which it has committed offsets. */
+  readonly fetchedTopics = new Set<string>()
+  readonly committedTopics = new Set<string>()
+  /** True once the consumer has written to the checked topic itself. */
+  writesBack = false
   /** For each group id, the connections that have sent a request with that id. */
   readonly connections = new Map<string, Set<ServerConnection>>()
   /** The connections on which records were written. */
@@ -52,15 +66,19 @@ export class ClientWatch {
   leftAt = Infinity
   fetchedAt = 0
   readonly #group: string
-  readonly #topic: { readonly name: string; readonly id: string }
+  readonly #topic: string
+  /** The names of the check's topics, by their names and by their ids. */
+  readonly #names: ReadonlyMap<string, string>
   /**
    * The offsets in each open transaction, by transactional id. They count as committed when the transaction commits.
    */
-  readonly #pending = new Map<string, CommittedRange[]>()
+  readonly #pending = new Map<string, TopicRange[]>()
 
-  constructor(group: string, topic: { readonly name: string; readonly id: string }) {
+  constructor({ group, topic, output = topic, deadLetters = [] }: CheckPlan, { inside }: CheckTarget) {
     this.#group = group
     this.#topic = topic
+    const names = [topic, output, ...deadLetters]
+    this.#names = new Map(names.flatMap(name => [name, inside.topic(name)!.id].map(key => [key, name] as const)))
   }
 
   read(request: ClientRequest, frame: Buffer, connection: ServerConnection): SeenRequest {
@@ -76,49 +94,58 @@ export class ClientWatch {
     this.isShareGroup ||= isOwn && api.startsWith('Share')
     if (isOwn) this.leftAt = api === 'LeaveGroup' || body.memberEpoch < 0 ? now() : Infinity
     if (api === 'Produce') this.writers.add(connection)
+    this.writesBack ||= api === 'Produce' && this.#partitionsOf(body).some(({ topic }) => topic === this.#topic)
     if (api === 'Produce' && (body.acks === 0 || body.acks === 1)) this.weakAcks = body.acks
 
     const isFetch = api === 'Fetch' || api === 'ShareFetch'
     if (isFetch) this.fetchedAt = now()
     const starts: [number, number][] = []
     for (const topic of api === 'Fetch' ? (body.topics ?? []) : []) remember(this.topics, topic.topic)
-    for (const { partition, partitionIndex, fetchOffset = 0 } of isFetch ? this.#partitionsOf(body) : []) {
+    for (const { topic, partition, partitionIndex, fetchOffset = 0 } of isFetch ? this.#partitionsOf(body) : []) {
+      this.fetchedTopics.add(topic)
+      if (topic !== this.#topic) continue
       if (!this.fetched.has(partition ?? partitionIndex)) starts.push([partition ?? partitionIndex, fetchOffset])
       this.fetched.add(partition ?? partitionIndex)
     }
     const isJoin = isOwn && (api === 'JoinGroup' || body.memberEpoch === 0)
-    return { isFetch, isJoin, isProduce: api === 'Produce', starts, ranges: this.#rangesOf(api, body, isOwn) }
+    const allRanges = this.#rangesOf(api, body, isOwn)
+    for (const { topic } of allRanges) this.committedTopics.add(topic)
+    const ranges = allRanges.filter(({ topic }) => topic === this.#topic)
+    return { isFetch, isJoin, isProduce: api === 'Produce', starts, ranges, allRanges }
   }
 
-  #rangesOf(api: string, body: ApiBody, isOwn: boolean): CommittedRange[] {
+  #rangesOf(api: string, body: ApiBody, isOwn: boolean): TopicRange[] {
     const { transactionalId } = body
     const pending = this.#pending.get(transactionalId) ?? []
     if (api === 'EndTxn' || api === 'InitProducerId') {
       this.#pending.delete(transactionalId)
       return body.committed ? pending : []
     }
-    if (!isOwn) return []
-    if (api === 'ShareFetch' || api === 'ShareAcknowledge') return this.#partitionsOf(body).flatMap(acknowledged)
+    const partitions = () => this.#partitionsOf(body).filter(({ topic }) => isOwn || topic !== this.#topic)
+    if (api === 'ShareFetch' || api === 'ShareAcknowledge') return partitions().flatMap(acknowledged)
     if (api !== 'OffsetCommit' && api !== 'TxnOffsetCommit') return []
 
-    const ranges = this.#partitionsOf(body).map(({ partitionIndex, committedOffset }) => ({
+    const ranges = partitions().map(({ topic, partitionIndex, committedOffset }) => ({
+      topic,
       partition: partitionIndex,
       from: 0,
       to: Number(committedOffset),
       text: `${api} of offset ${committedOffset}`,
     }))
     if (api === 'OffsetCommit') return ranges
-    const kept = pending.filter(old => !ranges.some(({ partition }) => partition === old.partition))
+    const kept = pending.filter(old => !ranges.some(one => nameOf(one) === nameOf(old)))
     this.#pending.set(transactionalId, [...kept, ...ranges])
     return []
   }
 
+  /** Lists the partitions of the check's topics in a request, each with the field `topic`. */
   #partitionsOf(body: ApiBody): ApiBody[] {
-    const { name, id } = this.#topic
-    const topics: ApiBody[] = body.topics ?? []
-    return topics
-      .filter(each => (each.name || each.topic) === name || each.topicId === id)
-      .flatMap(each => each.partitions)
+    return (body.topics ?? body.topicData ?? []).flatMap((each: ApiBody) => {
+      const topic = this.#names.get(each.name || each.topic || each.topicId)
+      return topic === undefined
+        ? []
+        : (each.partitions ?? each.partitionData).map((one: ApiBody) => ({ ...one, topic }))
+    })
   }
 }
 
@@ -126,14 +153,14 @@ export class ClientWatch {
  * Lists the offsets that a share consumer accepts or rejects, which the check treats as committed. Released records are
  * left out, because they are delivered again.
  */
-function acknowledged({ partitionIndex: partition, acknowledgementBatches }: ApiBody): CommittedRange[] {
+function acknowledged({ topic, partitionIndex: partition, acknowledgementBatches }: ApiBody): TopicRange[] {
   return acknowledgementBatches.flatMap(({ firstOffset, lastOffset, acknowledgeTypes: types }: ApiBody) =>
     types.flatMap((type: number, index: number) => {
       const from = firstOffset + index
       const to = types.length === 1 ? lastOffset + 1 : from + 1
       const offsets = to === from + 1 ? `offset ${from}` : `offsets ${from} to ${to - 1}`
       const text = `the acknowledgement of ${offsets} as ${ACKNOWLEDGEMENTS[type]}`
-      return type in ACKNOWLEDGEMENTS ? [{ partition, from, to, text }] : []
+      return type in ACKNOWLEDGEMENTS ? [{ topic, partition, from, to, text }] : []
     }),
   )
 }

@@ -4,8 +4,8 @@ import { now } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { CheckPlan } from './check-plan.js'
 import { type CheckTarget, NotShown } from './check-target.js'
-import type { SeenRequest } from './client-watch.js'
-import { type FinishedKeys, finishedKeysOf, fromTopics } from './finished-keys.js'
+import type { ClientWatch, SeenRequest } from './client-watch.js'
+import { type FinishedKeys, finishedKeysOf, topicReader } from './finished-keys.js'
 import type { Commit, Ledger } from './ledger.js'
 import type { Supply } from './supply.js'
 
@@ -18,7 +18,7 @@ const REST = { beforeCommit: 3, beforePoll: 5, msMax: 1000 }
 const AUTO_COMMIT_MS = 5000
 
 /** A commit or a first fetch. It counts only when we have read the results that the consumer had before it. */
-interface Unexamined extends Commit, Pick<SeenRequest, 'ranges' | 'starts'> {
+interface Unexamined extends Commit, Pick<SeenRequest, 'ranges' | 'allRanges' | 'starts'> {
   readonly wasAlive: boolean
 }
 
@@ -47,17 +47,19 @@ export class Examiner {
   readonly #plan: CheckPlan
   readonly #ledger: Ledger
   readonly #supply: Supply
-  readonly #deadLetters: FinishedKeys
+  readonly #watch: ClientWatch
+  readonly #readTopics: ReturnType<typeof topicReader>
   readonly #unexamined: Unexamined[] = []
   #examinedAt = 0
   #longestGapMs = 0
 
-  constructor(plan: CheckPlan, target: CheckTarget, ledger: Ledger, supply: Supply) {
+  constructor(plan: CheckPlan, target: CheckTarget, ledger: Ledger, supply: Supply, watch: ClientWatch) {
     this.#plan = plan
     this.#ledger = ledger
     this.#supply = supply
     this.finished = finishedKeysOf(plan, target)
-    this.#deadLetters = fromTopics(plan.deadLetters ?? [], target, ledger.isKey)
+    this.#watch = watch
+    this.#readTopics = topicReader(target, ledger.isKey)
   }
 
   /** The longest time between two commits before the first fault. */
@@ -79,12 +81,13 @@ export class Examiner {
   }
 
   /** Keeps a commit or a first fetch for the next call of `examine`. */
-  note({ ranges, starts }: SeenRequest, wasAlive: boolean): void {
+  note({ ranges, allRanges, starts }: SeenRequest, wasAlive: boolean): void {
     const [at, gapMs] = [now(), now() - this.arrivedAt]
+    this.#unexamined.push({ ranges, allRanges, starts, at, gapMs, wasAlive })
+    if (ranges.length + starts.length === 0 && allRanges.length > 0) return
     this.arrivedAt = at
     if (starts.length === 0 && at < this.#ledger.seen.firstFaultAt)
       this.#longestGapMs = Math.max(this.#longestGapMs, gapMs)
-    this.#unexamined.push({ ranges, starts, at, gapMs, wasAlive })
   }
 
   async examineAtCommit(): Promise<number> {
@@ -102,15 +105,21 @@ export class Examiner {
   async examine(): Promise<number> {
     const ledger = this.#ledger
     const count = this.#unexamined.length
+    const wasLate = ledger.seen.lateRetryMs !== null
     await this.#readResults()
-    if (count === 0) return 0
-    const pending = [...((await this.finished.pending?.()) ?? []), ...(await this.#deadLetters.pending!())]
+    // The consumer may only log a topic. So the commits of retries count as early once a retry has had a late result.
+    const isLate = ledger.seen.lateRetryMs !== null
+    let early = isLate && !wasLate ? ledger.retries.filter(({ passed }) => passed !== undefined).length : 0
+    if (count === 0) return early
+    const moving = (await this.#readMoved(true)).map(({ line }) => line)
+    const pending = [...((await this.finished.pending?.()) ?? []), ...moving]
     const inTransaction = new Set(pending.map(line => ledger.entryOf(line)))
 
-    let early = 0
-    this.committedAt = now()
-    for (const { ranges, starts, at, gapMs, wasAlive } of this.#unexamined.splice(0, count)) {
+    for (const { ranges, allRanges, starts, at, gapMs, wasAlive } of this.#unexamined.splice(0, count)) {
+      if (ranges.length + starts.length > 0) this.committedAt = now()
       for (const [partition, offset] of starts) ledger.resume(partition, offset, at)
+      const retries = ledger.commitRetries(allRanges, { at, gapMs, inTransaction })
+      if (wasAlive && isLate) early += retries.length
       if (ranges.length === 0) continue
       this.commitCount++
       const { length } = ledger.commit(ranges, { at, gapMs, inTransaction })
@@ -128,10 +137,28 @@ export class Examiner {
   }
 
   async #readResults(): Promise<void> {
-    const [ledger, plan] = [this.#ledger, this.#plan]
+    const ledger = this.#ledger
     const previous = this.readAt
     this.readAt = now()
     const lines = await this.finished.next()
+    // A record is moved before its retry is finished, so the moves are read after the results, but entered first.
+    const moved = await this.#readMoved(false).catch(error => {
+      this.#enterResults(lines, previous)
+      throw error
+    })
+    for (const topic of this.#watch.fetchedTopics) ledger.follow(topic)
+    for (const { line, ...position } of moved) ledger.handOver(line, position)
+    this.#enterResults(lines, previous)
+  }
+
+  /** Reads the new records of the dead letter topics, and of the checked topic if retries go back to it. */
+  #readMoved(uncommitted: boolean) {
+    const { topic, deadLetters = [] } = this.#plan
+    return this.#readTopics(this.#watch.writesBack ? [topic, ...deadLetters] : deadLetters, uncommitted)
+  }
+
+  #enterResults(lines: readonly string[], previous: Millis): void {
+    const [ledger, plan] = [this.#ledger, this.#plan]
     // A query returns its rows in any order, unless the user wants the order checked.
     const isUnordered = plan.doneCommand !== undefined && plan.keys === undefined
     const partitions = new Set<number>()
@@ -139,13 +166,12 @@ export class Examiner {
       this.reportedAfter = previous
       this.reportedAt = now()
       const entry = ledger.finish(line, this.reportedAt)
-      if (entry === undefined) continue
+      if (entry === undefined || entry.stops !== undefined) continue
       this.#supply.onFinish(this.reportedAt)
       if (partitions.has(entry.partition)) this.closestMs = Math.min(this.closestMs, this.reportedAt - previous)
       partitions.add(entry.partition)
     }
     if (lines.length > 0) this.#supply.excuse(now())
-    for (const line of await this.#deadLetters.next()) ledger.handOver(line)
   }
 
   /** The error for a consumer that reports nothing, or something other than keys. */

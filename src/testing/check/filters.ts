@@ -70,7 +70,7 @@ async function writeAgain(trial: Trial, suspects: readonly Entry[], repeated: En
   trial.isFeeding = true
   await trial.recover(probes, entry => !ledger.isBehind(entry))
   await trial.untilQuiet(() => !probes.some(entry => ledger.open.has(entry)))
-  const hasResult = probes.map(entry => !ledger.open.has(entry))
+  const hasResult = probes.map(entry => !ledger.open.has(entry) || entry.stops !== undefined)
   for (const entry of probes) ledger.forget(entry)
   return {
     same: new Set(repeated.filter((_, index) => hasResult[index])),

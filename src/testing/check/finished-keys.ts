@@ -1,7 +1,7 @@
 /** The sources that say which records the consumer has finished: a file, a topic, a function, and a command. */
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { addCount } from '../../base/lists.js'
+import { addCount, sortedBy } from '../../base/lists.js'
 import { now, pause } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { CheckPlan } from './check-plan.js'
@@ -76,34 +76,44 @@ function fromFile(path: string): FinishedKeys {
   return source
 }
 
-/** With `isKey`, a record with another key stands for the keys in its value and headers, as a dead letter may. */
 export function fromTopics(
   topics: readonly string[],
-  { kafka, inside }: CheckTarget,
+  target: CheckTarget,
   isKey?: (text: string) => boolean,
 ): FinishedKeys {
+  const read = topicReader(target, isKey)
+  const lines = async (uncommitted: boolean) => (await read(topics, uncommitted)).map(({ line }) => line)
+  return { name: `the topic ${topics.join()}`, next: () => lines(false), pending: () => lines(true) }
+}
+
+/**
+ * Returns a function that reads the new records of topics, each as a line with its position. With `isKey`, a record
+ * with another key stands for the keys in its value and headers, as a dead letter may.
+ */
+export function topicReader({ kafka, inside }: CheckTarget, isKey?: (text: string) => boolean) {
   const positions = new Map<string, number>()
-  const read = async (uncommitted: boolean): Promise<string[]> => {
+  return async (topics: readonly string[], uncommitted: boolean) => {
     const found = []
     for (const topic of topics) {
       for (let partition = 0; partition < (inside.topic(topic)?.partitions ?? 0); partition++) {
         const place = `${topic}-${partition}`
         const range = { partition, fromOffset: positions.get(place) ?? 0, uncommitted }
         const records = await kafka.records(topic, { ...range, format: 'text', metadata: true, timeout: '30s' })
-        found.push(records.map(record => ({ ...record, place })))
+        found.push(records.map(record => ({ ...record, topic, partition, place })))
       }
     }
     // Advance the positions only after all reads have succeeded. Otherwise one failed read would lose the records that
     // were read from the other partitions.
-    return found.flat().flatMap(({ key, value, headers, place, offset }) => {
-      if (!uncommitted) positions.set(place, offset + 1)
+    for (const { place, offset } of uncommitted ? [] : found.flat()) positions.set(place, offset + 1)
+    // A record may have passed through several retry topics since the last read, and its last one counts.
+    const records = topics.length > 1 ? sortedBy(found.flat(), ({ timestamp }) => Number(timestamp)) : found.flat()
+    return records.flatMap(({ key, value, headers, topic, partition, offset }) => {
       const words =
         isKey?.(`${key}`) === false && `${value} ${JSON.stringify(headers)}`.match(/[\w~-]+/g)?.filter(isKey)
-      if (words && words.length > 0) return words
-      return headers?.offset ? `${key} ${headers.offset}` : `${key}`
+      const lines = words && words.length > 0 ? words : [headers?.offset ? `${key} ${headers.offset}` : `${key}`]
+      return lines.map(line => ({ line, topic, partition, offset }))
     })
   }
-  return { name: `the topic ${topics.join()}`, next: () => read(false), pending: () => read(true) }
 }
 
 function fromCommand(plan: CheckPlan): FinishedKeys {

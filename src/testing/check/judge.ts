@@ -1,11 +1,12 @@
 /** Decides what has become of the unfinished records. */
 import { unique } from '../../base/lists.js'
 import { listed } from '../../base/place.js'
+import { nameOf } from '../../kafka-client/partitions.js'
 import { counted } from '../../runtime/text.js'
 import { NotShown } from './check-target.js'
 import { withoutFiltered } from './filters.js'
 import { fromTopics } from './finished-keys.js'
-import type { Entry } from './ledger.js'
+import type { Entry, TopicPosition } from './ledger.js'
 import { Interrupted, type Trial } from './trial.js'
 
 const UNFLUSHED =
@@ -32,14 +33,25 @@ export async function settle(trial: Trial): Promise<void> {
     await trial.untilQuiet(() => ledger.passed.length === 0)
     if (trial.needsBatches) trial.warnings.add(UNFLUSHED)
   }
+  await awaitRetries(trial)
   await reportLost(trial, await undeliverable(trial))
+}
+
+/** Waits for the records in retry topics, for as long as one is finished or committed within each timeout. */
+async function awaitRetries(trial: Trial): Promise<void> {
+  const { ledger } = trial
+  const isAwaited = (entry: Entry) => !entry.passed || (ledger.isInSilentTopic(entry) && !trial.logsDeadLetters)
+  const count = () => ledger.retries.filter(isAwaited).length
+  if (count() === 0) return
+  for (let before = count(); before > 0 && (await trial.until('retries', () => count() < before));) before = count()
+  await trial.untilQuiet(() => ledger.passed.length === 0)
 }
 
 /** Reports each unfinished record of a consumer that makes no progress: as lost, or as stalled. */
 export async function onStall(trial: Trial, stall: string): Promise<void> {
   const { ledger } = trial
   const suspects = new Set(await undeliverable(trial))
-  const stalled = [...ledger.open].filter(entry => !suspects.has(entry))
+  const stalled = [...ledger.open].filter(entry => !suspects.has(entry) && entry.stops === undefined)
   if (ledger.open.size > 0) expectSoundSetup(trial, [...ledger.open], await otherTopics(trial))
   for (const entry of stalled) ledger.report('stalled', entry, `it was neither finished nor committed: ${stall}`)
   if (stalled.length === 0 || !ledger.filters) await reportLost(trial, [...suspects])
@@ -58,26 +70,48 @@ export function reportSkippedAtStart({ ledger, plan }: Trial): void {
  */
 async function undeliverable(trial: Trial): Promise<Entry[]> {
   const { ledger, plan, target } = trial
-  const offsets = await target.kafka.offsets(plan.group, { timeout: '30s' })
-  const own = offsets.filter(({ topic }) => topic === plan.topic)
-  const committed = new Map(own.map(({ partition, offset }) => [partition, offset ?? 0]))
-  const candidates = [...ledger.open].filter(
-    entry => entry.passed?.kind === 'skipped' || entry.offset < (committed.get(entry.partition) ?? 0),
-  )
+  // Any group may read a retry topic. If several do, the slowest one may still get the record.
+  const committed = new Map<string, number>()
+  for (const group of unique([plan.group, ...(ledger.retries.length > 0 ? trial.watch.groups : [])])) {
+    for (const one of await target.kafka.offsets(group, { timeout: '30s' })) {
+      if (one.topic === plan.topic && group !== plan.group) continue
+      committed.set(nameOf(one), Math.min(one.offset ?? 0, committed.get(nameOf(one)) ?? Infinity))
+    }
+  }
+  const isCommitted = (one: TopicPosition) => one.offset < (committed.get(nameOf(one)) ?? 0)
   await trial.refresh()
-  return candidates.filter(entry => ledger.open.has(entry))
+  return [...ledger.open].filter(
+    entry => entry.passed?.kind === 'skipped' || (entry.stops ?? [{ ...entry, topic: plan.topic }]).every(isCommitted),
+  )
 }
 
-async function reportLost(trial: Trial, suspects: readonly Entry[]): Promise<void> {
+/** Returns the records that are not in a topic which the consumer may only log. Throws NotShown if that is unclear. */
+function withoutLogged(trial: Trial, suspects: readonly Entry[]): Entry[] {
   const { ledger, plan } = trial
+  const logged = suspects.filter(entry => ledger.isInSilentTopic(entry))
+  const others = suspects.filter(entry => !ledger.isInSilentTopic(entry))
+  trial.logsDeadLetters ||= logged.length > 0 && plan.allow.includes('reads-back')
+  if (trial.logsDeadLetters) for (const entry of logged) ledger.forget(entry)
+  else if (logged.length > 0 && others.length === 0) {
+    const fact = `the consumer reads ${logged[0]!.stops!.at(-1)!.topic}, and commits its records without a result`
+    const advice = 'If it retries them later, a crash loses them. If it only logs dead letters, add --allow reads-back'
+    throw new NotShown(`${fact}. ${advice}`)
+  }
+  return others
+}
+
+async function reportLost(trial: Trial, unfinished: readonly Entry[]): Promise<void> {
+  const { ledger, plan } = trial
+  const suspects = withoutLogged(trial, unfinished)
   if (suspects.length === 0) return
   const topics = await otherTopics(trial)
   for (const entry of suspects) expectNoDeadLetter(trial, entry, topics)
   expectSoundSetup(trial, suspects, topics)
 
-  let lost = suspects
+  // A record that was moved to a retry topic has passed every filter.
+  let lost = suspects.filter(({ stops }) => stops !== undefined)
   try {
-    if (plan.mayFilter) lost = await withoutFiltered(trial, suspects)
+    if (lost.length === 0) lost = plan.mayFilter ? await withoutFiltered(trial, suspects) : suspects
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error
     throw new NotShown(`${trial.examiner.finished.name} shows no more results, even after a restart: ${error.message}`)
@@ -93,7 +127,9 @@ async function reportLost(trial: Trial, suspects: readonly Entry[]): Promise<voi
  * dead letter queue or a mere error log, so we ask the user. A topic that also has the finished records is neither.
  */
 function expectNoDeadLetter(trial: Trial, entry: Entry, topics: readonly OtherTopic[]): void {
-  if (entry.passed?.scenario !== 'work-error' && entry.fault !== 'error' && entry.errorStatus === undefined) return
+  const hasFailed =
+    entry.passed?.scenario === 'work-error' || entry.fault === 'error' || entry.errorStatus !== undefined
+  if (!hasFailed && entry.stops === undefined) return
   const topic = topics.find(each => each.has(entry) && !hasAllRecords(trial, each))
   if (topic !== undefined) throw unnamedTopicError('failed records', topic.name)
 }
@@ -105,16 +141,16 @@ function hasAllRecords(trial: Trial, { size }: OtherTopic): boolean {
 
 /** Lists the topics that the consumer has written to, but whose records the check has not followed. */
 export function noteUntried(trial: Trial): void {
-  const { plan, untried } = trial
-  const { deadLetters = [] } = plan
-  const others = writtenTopics(trial).filter(name => !deadLetters.includes(name) && !name.startsWith(`${plan.group}-`))
+  const { plan, untried, watch } = trial
+  const deadLetters = plan.deadLetters?.filter(name => !watch.fetchedTopics.has(name)) ?? []
+  const others = writtenTopics(trial).filter(name => !name.startsWith(`${plan.group}-`))
   if (others.length > 0) untried.add(`the writes to ${listed(others)}. Check them separately with --output.`)
   if (deadLetters.length > 0) untried.add(`what becomes of the records in ${listed(deadLetters)}.`)
 }
 
 function writtenTopics({ target, plan }: Trial): string[] {
   const traced = target.kafka.trace({ api: 'Produce' }).requests.flatMap(request => request.topics)
-  return unique(traced).filter(name => name !== plan.topic && name !== plan.output)
+  return unique(traced).filter(name => ![plan.topic, plan.output, ...(plan.deadLetters ?? [])].includes(name))
 }
 
 async function otherTopics(trial: Trial): Promise<OtherTopic[]> {
@@ -149,6 +185,6 @@ function expectSoundSetup(trial: Trial, open: readonly Entry[], topics: readonly
 }
 
 function unnamedTopicError(records: string, topic: string): NotShown {
-  const advice = `If that counts as finished, add --dead-letter ${topic}. If not, they are lost`
+  const advice = `If that is a retry or dead letter topic, add --dead-letter ${topic}. If not, they are lost`
   return new NotShown(`the consumer wrote ${records} to ${topic}. ${advice}`)
 }

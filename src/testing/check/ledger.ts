@@ -1,10 +1,11 @@
 import { entryOf } from '../../base/lists.js'
 import { shown } from '../../base/place.js'
+import { nameOf } from '../../kafka-client/partitions.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { RecordPosition } from '../controls/data/data-types.js'
 import { NotShown } from './check-target.js'
 import type { CheckFinding, CheckReport, CheckScenario } from './check-types.js'
-import type { CommittedRange } from './client-watch.js'
+import type { CommittedRange, TopicRange } from './client-watch.js'
 import type { WorkRecord } from './workload.js'
 
 /** What a record may have met. 'status' and 'statusOutage' are 'error' and 'outage' in the form of HTTP status 503. */
@@ -29,6 +30,20 @@ interface OwnEntry extends RecordPosition, WorkRecord {
   passed?: Passing
   /** True if the consumer may have been processing this record at a crash: it was next in line in its partition. */
   wasInterrupted?: boolean
+  /** Set once the consumer has moved the record to a retry or dead letter topic. The first is its original position. */
+  stops?: Stop[]
+}
+
+export interface TopicPosition extends RecordPosition {
+  readonly topic: string
+}
+
+/** A position from which the consumer can get a moved record. Kafka redelivers the record until all are committed. */
+interface Stop extends TopicPosition {
+  /** The latest fault when the record arrived here. It is compared only by identity. */
+  readonly fault: object | null
+  /** Describes the commit that has covered this position. */
+  commit?: string | undefined
 }
 
 export interface Passing {
@@ -92,6 +107,8 @@ class Sightings {
   commitsBeforeWork = false
   hasSkipped = false
 
+  /** The longest time by which the commit of a retry came before its result. Null if none came too early. */
+  lateRetryMs: Millis | null = null
   deadLetterCount = 0
   /** True if failing work has led to a dead letter that names none of our records. */
   hasStrangeDeadLetter = false
@@ -135,11 +152,21 @@ export class Ledger {
   #hasSharedKeys = false
   #seemsToFilter = false
   readonly #outOfOrder = new Set<Entry>()
+  readonly #topic: string
+  /** The positions of the records that the check has written, as `PARTITION OFFSET`. */
+  readonly #written = new Set<string>()
+  /** The topics that the consumer reads. A record in one of them is not finished. */
+  readonly #followed = new Set<string>()
+  /** The topics from which a record has led to a result, or to another topic. The others may be only logged. */
+  readonly #retryTopics = new Set<string>()
   readonly #commits = new Map<number, CommittedRange>()
   #fault: { readonly text: string; readonly commits: ReadonlyMap<number, CommittedRange> } | null = null
 
-  constructor(scenario: CheckScenario) {
+  constructor(scenario: CheckScenario, topic: string) {
     this.#scenario = scenario
+    this.#topic = topic
+    this.#followed.add(topic)
+    this.#retryTopics.add(topic)
   }
 
   get scenario(): CheckScenario {
@@ -160,6 +187,11 @@ export class Ledger {
     return [...this.#open].filter(entry => entry.passed !== undefined)
   }
 
+  /** The unfinished records that the consumer has moved to a topic that it reads. */
+  get retries(): Entry[] {
+    return [...this.#open].filter(entry => entry.stops !== undefined)
+  }
+
   /** The records that the consumer never read, because it started behind them in a partition without a commit. */
   get skippedAtStart(): Entry[] {
     return this.#skippedAtStart.filter(entry => entry.results === undefined)
@@ -167,7 +199,7 @@ export class Ledger {
 
   /** The records that the consumer probably has yet to work on, whether or not it has committed them. */
   get waiting(): readonly Entry[] {
-    this.#waiting = this.#waiting.filter(entry => this.#open.has(entry) && !this.isBehind(entry))
+    this.#waiting = this.#waiting.filter(entry => this.#open.has(entry) && !entry.stops && !this.isBehind(entry))
     return this.#waiting
   }
 
@@ -188,7 +220,12 @@ export class Ledger {
   }
 
   isInBacklog(entry: Entry): boolean {
-    return this.#open.has(entry) && entry.passed === undefined
+    return this.#open.has(entry) && entry.passed === undefined && entry.stops === undefined
+  }
+
+  /** Whether the record is in a topic that the consumer reads, but from which it has never processed a record. */
+  isInSilentTopic({ stops }: Entry): boolean {
+    return stops !== undefined && !this.#retryTopics.has(stops.at(-1)!.topic)
   }
 
   /** Whether the consumer has finished a later record: of the same partition, or of any once this one is committed. */
@@ -204,6 +241,7 @@ export class Ledger {
     if (entryOf(this.#byKey, entry.key, () => []).push(entry) > 1) this.#hasSharedKeys = true
     entryOf(this.#backlogs, entry.partition, () => new Set()).add(entry)
     this.#open.add(entry)
+    this.#written.add(`${entry.partition} ${entry.offset}`)
     if (entry.isProbe) return
     this.#waiting.push(entry)
     if (this.#seen.lastingFault !== null) entry.fault = this.#seen.lastingFault
@@ -243,7 +281,7 @@ export class Ledger {
   /** Learns whether the consumer filters, and how many results a record gives. Does nothing after the first fault. */
   learn(mayFilter = true): void {
     if (this.#fault !== null) return
-    this.#seemsToFilter = mayFilter && this.passed.length > 0
+    this.#seemsToFilter = mayFilter && this.passed.some(entry => entry.stops === undefined)
     const entries = [...this.#byKey.values()].flat()
     const complete = entries.filter(each => each.results && each.offset < (this.#commits.get(each.partition)?.to ?? 0))
     const count = complete[0]?.results ?? 1
@@ -335,23 +373,79 @@ export class Ledger {
   }
 
   /**
-   * Marks a record as finished because it has appeared in a retry or dead letter topic. If the consumer later finishes
-   * the record itself, that is not a duplicate.
+   * Notes that a record has appeared in a retry or dead letter topic. That finishes the record, unless the consumer
+   * reads this topic too. If the consumer later finishes the record itself, that is not a duplicate.
    */
-  handOver(line: string): void {
-    const entry = this.entryOf(line)
-    if (entry === undefined) this.#seen.hasStrangeDeadLetter ||= this.#scenario === 'work-error'
-    if (entry === undefined || !this.#close(entry)) return
-    this.#seen.finishedCount++
-    this.#seen.deadLetterCount++
+  handOver(line: string, position: TopicPosition): void {
+    const isBack = position.topic === this.#topic
+    if (isBack && this.#written.has(`${position.partition} ${position.offset}`)) return
+    const entry: OwnEntry | undefined = this.entryOf(line)
+    if (entry === undefined) this.#seen.hasStrangeDeadLetter ||= this.#scenario === 'work-error' && !isBack
+    if (entry === undefined || !this.#open.has(entry)) return
+
+    if (entry.stops === undefined) {
+      const { partition, offset, passed } = entry
+      entry.stops = [{ topic: this.#topic, partition, offset, fault: this.#fault, commit: passed?.cause }]
+      this.#backlogs.get(partition)!.delete(entry)
+      this.#seen.finishedCount++
+      this.#seen.deadLetterCount++
+    } else this.#noteRetried(entry.stops)
+    entry.stops.push({ ...position, fault: this.#fault })
+    delete entry.passed
+    if (!this.#followed.has(position.topic)) this.#open.delete(entry)
+  }
+
+  /** Notes that the consumer reads a topic. It may subscribe late, so the records that are there become unfinished. */
+  follow(topic: string): void {
+    if (this.#followed.has(topic)) return
+    this.#followed.add(topic)
+    for (const entry of [...this.#byKey.values()].flat()) {
+      if (entry.stops?.at(-1)?.topic !== topic || entry.results !== undefined) continue
+      // The commit of the original position may have come while the record counted as finished.
+      const commit = this.#commits.get(entry.partition)
+      if (commit !== undefined && entry.offset < commit.to) entry.stops[0]!.commit ??= commit.text
+      this.#open.add(entry)
+    }
+  }
+
+  /** Learns that the last topic of a record is a retry topic, unless an earlier copy may explain the record's progress. */
+  #noteRetried(stops: readonly Stop[]): void {
+    const [last, previous] = [stops.at(-1)!, stops.at(-2)!]
+    const isOnlyCopy = previous.topic !== last.topic || previous.commit !== undefined
+    if (last.fault === this.#fault && isOnlyCopy) this.#retryTopics.add(last.topic)
+  }
+
+  /** Notes the commits of moved records. Returns those that are unfinished, and that Kafka will now not redeliver. */
+  commitRetries(ranges: readonly TopicRange[], { at, gapMs, inTransaction }: Commit): Entry[] {
+    const retries: readonly OwnEntry[] = this.retries.filter(({ passed }) => passed === undefined)
+    for (const stop of retries.flatMap(({ stops }) => stops!)) {
+      const { offset } = stop
+      stop.commit ??= ranges.find(one => nameOf(one) === nameOf(stop) && offset >= one.from && offset < one.to)?.text
+    }
+    const early = retries.filter(entry => entry.stops!.every(({ commit }) => commit) && !inTransaction?.has(entry))
+    for (const entry of early) {
+      const last = entry.stops!.at(-1)!
+      const cause = `it was moved to ${nameOf(last)} offset ${last.offset}; there, ${last.commit} arrived before the record was finished`
+      entry.passed = {
+        kind: 'early',
+        scenario: this.#scenario,
+        cause,
+        at,
+        commit: { at, gapMs, to: 0, newestFinished: -1 },
+      }
+    }
+    return early
   }
 
   #onFirstFinish(entry: Entry, nowMs: Millis): void {
+    const { stops, passed } = entry
+    if (stops !== undefined) this.#noteRetried(stops)
+    if (stops && passed) this.#seen.lateRetryMs = Math.max(this.#seen.lateRetryMs ?? 0, nowMs - passed.at)
     this.#seen.finishedCount++
     this.#seen.largestBatch = Math.max(this.#seen.largestBatch, ++this.#seen.finishedSinceCommit)
     this.#seen.fastestMs = Math.min(this.#seen.fastestMs, nowMs - entry.writtenAt)
     this.#seen.hasFinishedCopy ||= entry.isCopy
-    this.#seen.hasFinishedLate ||= entry.passed?.commit !== undefined
+    this.#seen.hasFinishedLate ||= stops === undefined && passed?.commit !== undefined
     this.#seen.commitsBeforeWork ||= entry.passed?.commit?.to === entry.offset + 1
     this.#newestWrittenAt = Math.max(this.#newestWrittenAt, entry.writtenAt)
 
@@ -359,7 +453,7 @@ export class Ledger {
     const { partition, offset, key } = entry
     const newest = this.#newest.get(partition) ?? -1
     if (offset > newest) this.#newest.set(partition, offset)
-    else if (!this.#hasSharedKeys)
+    else if (!this.#hasSharedKeys && stops === undefined)
       this.#seen.overtaking ??= `offset ${newest} of partition ${partition} before offset ${offset}`
     for (const twin of offset > newest ? [] : this.#byKey.get(key)!) {
       if (twin.partition !== partition || twin.offset <= offset || !twin.results || this.#outOfOrder.has(twin)) continue

@@ -7,6 +7,8 @@ import type { Trial } from './trial.js'
 export interface Observations {
   /** How the consumer moved past the record. */
   readonly passing: Passing['kind']
+  /** True if that happened in a retry topic. */
+  readonly isRetry: boolean
   /** True if that happened before the first fault. */
   readonly isBeforeFaults: boolean
   /** What the check was doing to the consumer at that time, apart from crashes and faults of the work. */
@@ -64,6 +66,7 @@ export function observeLoss(trial: Trial, entry: Entry): Observations {
   const commitsRarely = examiner.commitCount < seen.finishedCount / 2 + 3
   return {
     passing: kind,
+    isRetry: entry.stops !== undefined,
     isBeforeFaults: ledger.isBeforeFaults(entry, plan.graceMs),
     disruption: DISRUPTIONS[scenario] ?? 'none',
     error: errorOf(entry, scenario),

@@ -2,7 +2,8 @@
  * Finds the reasons why a check without findings is still no pass. Each risk is something that the consumer was seen to
  * do, and that may lose records. Only the user knows whether it is intended, so each has a flag that declares it.
  */
-import { shown } from '../../base/place.js'
+import { unique } from '../../base/lists.js'
+import { listed, shown } from '../../base/place.js'
 import { counted } from '../../runtime/text.js'
 import { RECORD_MS_MIN } from './scenarios.js'
 import type { Trial } from './trial.js'
@@ -25,7 +26,31 @@ export function findRisks(trial: Trial): string[] {
       `The consumer writes with acks=${watch.weakAcks}, so it can commit a record whose result a failing leader then ` +
         'loses. Set acks=all. If such a loss is acceptable, add --allow weak-acks.',
     !plan.allow.includes('overlap') && describeOverlap(trial),
+    describeRetries(trial),
+    plan.output !== undefined &&
+      watch.committedTopics.has(plan.output) &&
+      !plan.allow.includes('reads-back') &&
+      `The consumer also consumes ${plan.output}, so a record there may be unfinished. Name the results of its last ` +
+        'step, and pass this topic as --dead-letter. If the records there are final, add --allow reads-back.',
   ].filter(text => text !== false)
+}
+
+/** The check passes only if it has seen the end of each retry. */
+function describeRetries({ ledger, plan, savesRecords }: Trial): string | false {
+  const { retries, counts, seen } = ledger
+  if (counts.lost + counts.stalled > 0) return false
+  if (retries.length > 0) {
+    const topics = listed(unique(retries.map(({ stops }) => stops!.at(-1)!.topic)))
+    const advice =
+      'Shorten the delay of retries for the check, or raise --timeout. Set auto.offset.reset=earliest for them'
+    return `The check has not seen the end of ${counted(retries.length, 'record')} in ${topics}. ${advice}.`
+  }
+  return (
+    seen.lateRetryMs !== null &&
+    !savesRecords &&
+    plan.scenarios.includes('commit-crash') &&
+    'The consumer committed a retry before it had finished it, and no crash hit that moment. Commit only after the work.'
+  )
 }
 
 /** A record whose work always fails looks exactly like a filtered one. */

@@ -79,6 +79,8 @@ export class Trial {
   members = 0
   /** True if the consumer has committed unfinished records, and yet finished them after a crash. */
   savesRecords = false
+  /** True once we have accepted that the consumer only logs a topic's dead letters. We wait for no results there. */
+  logsDeadLetters = false
   /** True if records overtake each other, and we saw too few commits to tell whether one passes a slow record. */
   hasFewCommits = false
   /** When the consumer first fetched all partitions; 0 before that. */
@@ -95,14 +97,14 @@ export class Trial {
   constructor(plan: CheckPlan, target: CheckTarget) {
     this.plan = plan
     this.target = target
-    this.watch = new ClientWatch(plan.group, { name: plan.topic, id: target.inside.topic(plan.topic)!.id })
-    this.ledger = new Ledger(plan.scenarios[0]!)
+    this.watch = new ClientWatch(plan, target)
+    this.ledger = new Ledger(plan.scenarios[0]!, plan.topic)
     this.supply = new Supply(this.ledger, plan.timeoutMs)
     this.relays = plan.relayed.map(
       each => new Relay(each, (status, request) => this.ledger.onErrorStatus(status, request)),
     )
     this.instances = new Instances(plan, target, this.watch, this.relays)
-    this.examiner = new Examiner(plan, target, this.ledger, this.supply)
+    this.examiner = new Examiner(plan, target, this.ledger, this.supply, this.watch)
     this.#recordAt = workloadOf(plan)
   }
 
@@ -160,7 +162,8 @@ export class Trial {
     this.isFeeding = false
     const startedAt = now()
     // A consumer with its own durable queue may poll it only now and then, so wait longer for it.
-    const graceMs = Math.max(plan.graceMs, 3 * ledger.seen.fastestMs, this.savesRecords ? plan.timeoutMs / 2 : 0)
+    const savedMs = this.savesRecords ? plan.timeoutMs / 2 : 0
+    const graceMs = Math.max(plan.graceMs, 3 * ledger.seen.fastestMs, 2 * (ledger.seen.lateRetryMs ?? 0), savedMs)
     const isQuiet = () =>
       this.examiner.readAt - Math.max(this.examiner.reportedAt, startedAt) > (isDone() ? QUIET_MS : graceMs)
     for (let count = -1; count < ledger.seen.finishedCount;) {
@@ -211,7 +214,7 @@ export class Trial {
   }
 
   #isAwaited(entry: Entry): boolean {
-    return entry.passed === undefined && !(this.ledger.filters && this.ledger.isBehind(entry))
+    return this.ledger.isInBacklog(entry) && !(this.ledger.filters && this.ledger.isBehind(entry))
   }
 
   #stall(): Interrupted {
@@ -266,19 +269,19 @@ export class Trial {
     // later, and we would not notice that the commit came too early.
     const isCrash = blow === 'crash' || blow === 'crash before'
     const isDue = isCrash || this.examiner.isReadyForCommit
-    const thaw = isAlive && isDue && (seen.ranges.length > 0 || isCrash) ? this.instances.freeze() : null
+    const thaw = isAlive && isDue && (seen.allRanges.length > 0 || isCrash) ? this.instances.freeze() : null
     if (isCrash) this.instances.kill()
     if (blow === 'crash before' || blow === 'lose response') {
       const effect = blow === 'crash before' ? { noResponse: true } : { loseResponse: true }
       this.#faults.push(this.target.kafka.fault({ api: request.api.name, nodeId: request.nodeId, times: 1, ...effect }))
     }
-    if (seen.ranges.length === 0 && seen.starts.length === 0) return thaw?.()
+    if (seen.allRanges.length === 0 && seen.starts.length === 0) return thaw?.()
 
     if (seen.starts.length > 0) {
       this.#updateLatency()
       for (const tree of this.instances.running) tree.survey()
     }
-    this.examiner.note(blow === 'crash before' ? { ...seen, ranges: [] } : seen, isAlive)
+    this.examiner.note(blow === 'crash before' ? { ...seen, ranges: [], allRanges: [] } : seen, isAlive)
     if (!isDue) return
     const examine = async () => this.#springTrap(await this.examiner.examineAtCommit())
     this.#inTurn(() => examine().finally(thaw)).catch(error => {
@@ -303,7 +306,7 @@ export class Trial {
     const { ledger } = this
     // A record without a result may be filtered, unless the run without faults has shown that there is no filter.
     const hasNoFilter = this.plan.done !== undefined || (ledger.seen.firstFaultAt < Infinity && !ledger.filters)
-    const isSuspect = early > 0 && (hasNoFilter || ledger.seen.hasFinishedLate)
+    const isSuspect = early > 0 && (hasNoFilter || ledger.seen.hasFinishedLate || ledger.seen.lateRetryMs !== null)
     if (!isSuspect || !this.isTrapSet || this.#earlyCrashes >= EARLY_CRASHES_MAX) return
     this.#earlyCrashes++
     this.isTrapSet = false

@@ -4,6 +4,7 @@ import { defineSuite, type Selection } from '../../harness/suite.js'
 import { Databases } from './databases.js'
 import { PITFALLS } from './pitfalls.js'
 import { Project } from './project.js'
+import { RETRIES } from './retries.js'
 import { checkService, PAIRS } from './services.js'
 import { SITUATIONS, type Situation } from './situations.js'
 import { checkStatusCase, STATUS_CASES } from './statuses.js'
@@ -40,6 +41,7 @@ function selectJobs({ flags, parts }: Selection<typeof FLAGS>): Job[] {
     verdicts: repeat(verdicts),
     statuses: repeat(statuses),
     pitfalls: Object.entries(PITFALLS),
+    retries: Object.entries(RETRIES),
     situations: Object.entries(SITUATIONS),
   }
   return parts.flatMap(part => byPart[part]!).filter(([name]) => name.includes(flags.match))
@@ -54,6 +56,7 @@ export const suite = defineSuite({
     verdicts: 'each consumer gets the right verdict and fix',
     statuses: 'consumers of an HTTP API fail if they ignore an error status, and pass otherwise',
     pitfalls: 'programs and mistakes that can mislead the check',
+    retries: 'consumers that read their own retry topics',
     situations: 'unusual consumers and setups',
   },
   flags: FLAGS,

@@ -103,7 +103,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     assert.match(warnings.join(), /writes to receipts with acks=1/)
   },
 
-  async 'a retry topic with a group of its own is named, and counts once it is declared'(create) {
+  async 'a dead letter topic that another group only logs is named, and counts once it is declared'(create) {
     const files = {
       ...consumerWith(`eachMessage: ({ message: { key, offset } }) =>
         offset % 7 === 3 ? globalThis.producer.send({ topic: 'later', messages: [{ key, value: '' }] }) : work(key)`),
@@ -123,7 +123,7 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     const unknown = await first.check(first.commandOf('main.mjs'), flags)
     assert.equal(unknown.verdict, 'not shown', unknown.text)
     assert.match(unknown.text, /add --dead-letter later/)
-    const declared = await second.check(second.commandOf('main.mjs'), `${flags} --dead-letter later`)
+    const declared = await second.check(second.commandOf('main.mjs'), `${flags} --dead-letter later --allow reads-back`)
     assert.equal(declared.verdict, 'pass', declared.text)
   },
 

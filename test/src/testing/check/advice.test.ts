@@ -24,6 +24,7 @@ const NOTHING_SPECIAL: Observations = {
   isShareGroup: false,
   hasOutput: false,
   hasDeadLetters: false,
+  isRetry: false,
 }
 const SWALLOWED = /^The consumer went on to other records/
 const OVERTAKEN = /^A later record overtook/
@@ -55,6 +56,7 @@ const CASES: Readonly<Record<string, readonly [Partial<Observations>, RegExp]>> 
   'many 503s have outlasted the retries': [{ error: 'statusOutage' }, /503.*gave the record up/],
   'a cut connection was swallowed': [{ error: 'error', isLaterFinished: true }, /^The work failed with an error/],
   'an aborted transaction needs a seek': [{ error: 'error', isTransactional: true }, /seek back/],
+  'a retry was committed too early': [{ isRetry: true }, /retry was committed before/],
   'a refused dead letter was ignored': [{ error: 'deadLetter' }, /refused a dead letter/],
   'a shutdown commits too much': [{ disruption: 'sigterm', commitsOnTime: true }, /^At shutdown/],
   'a lost broker cancels the work': [{ disruption: 'disconnect', commitsOnTime: true }, /lost its connection/],

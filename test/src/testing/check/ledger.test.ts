@@ -5,7 +5,7 @@ import { Ledger } from '#src/testing/check/ledger.js'
 
 /** Returns a ledger with one record in partition 0 for each letter of `keys`. The letter is the record's key. */
 function ledgerOf(keys: string): Ledger {
-  const ledger = new Ledger('work-crash')
+  const ledger = new Ledger('work-crash', 't')
   for (const [offset, key] of [...keys].entries())
     ledger.add({ key, record: { key, value: '' }, partition: 0, offset, isCopy: false, writtenAt: 0 })
   return ledger
@@ -13,6 +13,9 @@ function ledgerOf(keys: string): Ledger {
 
 const TIME = { at: 0, gapMs: 0 }
 const upTo = (to: number, partition = 0) => [{ partition, from: 0, to, text: `commit ${to}` }]
+const at = (topic: string, offset: number) => ({ topic, partition: 0, offset })
+const commitIn = (ledger: Ledger, topic: string, to: number) =>
+  keysOf(ledger.commitRetries([{ ...upTo(to)[0]!, topic }], TIME))
 const keysOf = (entries: readonly { key: string }[]) => entries.map(({ key }) => key).join('')
 
 test('a commit is early for the unfinished records below its offset, and only once', () => {
@@ -93,10 +96,10 @@ test('a record that was in work during a crash, and then only committed, was dro
   assert.deepEqual(kinds, ['dropped', 'early'])
 })
 
-test('a record in a retry topic is finished, and may be finished once more', () => {
+test('a record in a dead letter topic is finished, and may be finished once more', () => {
   const ledger = ledgerOf('a')
-  ledger.handOver('a')
-  ledger.handOver('a')
+  ledger.handOver('a', at('dead', 0))
+  ledger.handOver('a', at('dead', 1))
   ledger.finish('a', 1)
   assert.deepEqual([ledger.open.size, ledger.seen.finishedCount, ledger.counts.repeated], [0, 1, 0])
   ledger.finish('a', 2)
@@ -142,4 +145,53 @@ test('an error status belongs to the records that its request names', () => {
   const ledger = ledgerOf('abc')
   ledger.onErrorStatus(500, 'POST /charges/a HTTP/1.1\r\n\r\n{"ids":["c","b~1"]}')
   assert.equal(keysOf([...ledger.open].filter(({ errorStatus }) => errorStatus === 500)), 'ac')
+})
+
+test('a retry is committed early only when no topic can redeliver it', () => {
+  const ledger = ledgerOf('a')
+  ledger.follow('retry')
+  ledger.handOver('a', at('retry', 4))
+  assert.deepEqual(
+    [commitIn(ledger, 'retry', 4), commitIn(ledger, 'retry', 5), commitIn(ledger, 't', 1)],
+    ['', '', 'a'],
+  )
+  assert.match(ledger.passed[0]!.passed!.cause, /^it was moved to retry-0 offset 4; there, commit 5 arrived before/)
+})
+
+test('a record is followed through a chain of retry topics, and ends in a topic that is not read', () => {
+  const ledger = ledgerOf('a')
+  for (const topic of ['first', 'second']) {
+    ledger.follow(topic)
+    ledger.handOver('a', at(topic, 0))
+  }
+  assert.deepEqual([commitIn(ledger, 't', 1), commitIn(ledger, 'first', 1), keysOf(ledger.retries)], ['', '', 'a'])
+  ledger.handOver('a', at('dead', 0))
+  assert.equal(ledger.open.size, 0)
+})
+
+test('the records in a topic become unfinished when the consumer begins to read it', () => {
+  const ledger = ledgerOf('ab')
+  ledger.handOver('a', at('retry', 0))
+  ledger.handOver('b', at('dead', 0))
+  ledger.commit(upTo(2), TIME)
+  ledger.follow('retry')
+  assert.deepEqual([keysOf(ledger.retries), commitIn(ledger, 'retry', 1)], ['a', 'a'])
+})
+
+test('a retry in the checked topic is followed, and the original record is no retry', () => {
+  const ledger = ledgerOf('ab')
+  ledger.handOver('b', at('t', 1))
+  ledger.handOver('a', at('t', 2))
+  assert.deepEqual([keysOf(ledger.retries), commitIn(ledger, 't', 2), commitIn(ledger, 't', 3)], ['a', '', 'a'])
+})
+
+test('a result shows that a topic has retries, unless a crash may have redelivered the original', () => {
+  const ledger = ledgerOf('abc')
+  ledger.follow('other')
+  ledger.handOver('a', at('other', 0))
+  ledger.onFault('a crash', 1)
+  ledger.handOver('b', at('other', 1))
+  ledger.handOver('c', at('other', 2))
+  const isSilentAfter = (key: string) => ledger.finish(key, 2) && ledger.isInSilentTopic(ledger.retries.at(-1)!)
+  assert.deepEqual([isSilentAfter('a'), isSilentAfter('b')], [true, false])
 })

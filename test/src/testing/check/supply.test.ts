@@ -5,7 +5,7 @@ import { Supply } from '#src/testing/check/supply.js'
 
 /** Supplies a consumer that does nothing for `durationMs`. */
 function starve(durationMs: number, isFetching = true) {
-  const ledger = new Ledger('commit-crash')
+  const ledger = new Ledger('commit-crash', 't')
   const supply = new Supply(ledger, 40_000)
   for (let at = 0; at <= durationMs; at += 100) {
     for (let count = supply.due(at, isFetching ? at : 0); count > 0; count--) {
