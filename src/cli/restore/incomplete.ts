@@ -2,8 +2,10 @@
 
 import { unique } from '../../base/lists.js'
 import { abridged } from '../../runtime/text.js'
+import { isComplete } from '../../share-delivery/partition/in-flight.js'
 import type { BackupManifest } from '../../tools/backup/format/manifest.js'
-import { type Problem, type ProblemKind, textOf } from '../../tools/transfer/report.js'
+import { describeRedelivery, type Problem, type ProblemKind, textOf } from '../../tools/transfer/report.js'
+import { mayRedeliver, type SavedOffset } from '../../tools/transfer/saved.js'
 import { isSelected, type TopicSelection } from '../../tools/transfer/source/selection.js'
 import { counted } from '../admin/table.js'
 
@@ -34,12 +36,21 @@ export function findLacks(manifest: BackupManifest, scope: RestoreScope): Proble
     'security-not-copied': restoresCluster,
     'configs-not-copied': restoresCluster,
   }
-  return manifest.problems.filter(({ kind, topic }) => {
+  return [...manifest.problems, ...findRedeliveries(manifest, restoresCluster)].filter(({ kind, topic }) => {
     // The source cluster had already deleted these records when the backup was made, so the restore lacks nothing.
     if (kind === 'records-deleted') return false
     if (kind === 'schemas-unknown' && !restoresSchemas) return false
     return topic === undefined ? (concerns[kind] ?? true) : restored.has(topic) || isSelected(selection, topic)
   })
+}
+
+/** Older backups do not report missing acknowledgements, and a running cluster takes only start offsets. */
+function findRedeliveries({ groups, problems }: BackupManifest, restoresAcknowledgements: boolean): Problem[] {
+  const isDropped = ({ deliveries = [] }: SavedOffset) =>
+    !restoresAcknowledgements && deliveries.some(({ deliveryState }) => isComplete(deliveryState))
+  return groups
+    .filter(group => mayRedeliver(group) || group.offsets.some(isDropped))
+    .flatMap(({ id }) => (problems.some(({ group }) => group === id) ? [] : describeRedelivery(id)))
 }
 
 /** Returns the error message for an incomplete restore. `lacks` must not be empty. */

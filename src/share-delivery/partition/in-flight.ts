@@ -49,7 +49,7 @@ export function sizeOf({ firstOffset, lastOffset }: InclusiveRange): number {
   return lastOffset - firstOffset + 1
 }
 
-function isComplete(state: RecordState): boolean {
+export function isComplete(state: number): boolean {
   return state === RecordState.ACKNOWLEDGED || state === RecordState.ARCHIVED
 }
 

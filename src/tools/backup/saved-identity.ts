@@ -8,8 +8,11 @@ export function savedIdentityOf(manifest: BackupManifest): ClusterIdentity {
     traits: manifest.clusterTraits,
     topicIds: manifest.topics.flatMap(({ id }) => id ?? []),
     existedMs: manifest.timeMs,
-    // The offsets of groups are exact only if the backup has read `__consumer_offsets`.
-    hadOffsetsTopic: manifest.hasExactOffsets && manifest.groups.some(({ offsets }) => offsets.length > 0),
+    // Some brokers keep the offsets of groups elsewhere. Their backups either say so, or have no exact offsets.
+    hadOffsetsTopic:
+      manifest.clusterTraits.offsetsTopicId !== null &&
+      manifest.hasExactOffsets &&
+      manifest.groups.some(({ offsets }) => offsets.length > 0),
   }
 }
 

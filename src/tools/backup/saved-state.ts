@@ -7,7 +7,6 @@ import { partitionOf, type Report } from '../transfer/report.js'
 import {
   joinLosses,
   limitOffset,
-  mayRedeliver,
   type SavedGroup,
   type SavedOffset,
   type SavedPartition,
@@ -149,17 +148,10 @@ export function savedGroups(
     if (one.offset > end) report.note(`Group '${id}' is beyond the end of ${nameOf(one)}, and is saved at that end.`)
     return [limitOffset(one, end)]
   }
-  const groups = [...snapshot.groups, ...carried].map(group => ({
+  return [...snapshot.groups, ...carried].map(group => ({
     ...group,
     offsets: inOrder(group.offsets.flatMap(one => withinSaved(group.id, one))),
   }))
-  for (const { id } of groups.filter(mayRedeliver)) {
-    report.note(
-      `After a restore, share group '${id}' may get acknowledged records again, because its state cannot be read ` +
-        'from __share_group_state.',
-    )
-  }
-  return groups
 }
 
 /** Lists the groups that are gone since `previous`, and those that it has found hidden. */

@@ -52,10 +52,10 @@ const OVERDUE_MS = 2000
  */
 const GAP_ATTEMPTS_MAX = 3
 /**
- * A checkpoint lists at most this many producers with open transactions. The list need not be complete, because one
- * entry is enough to make `ottla mirror promote --strict` fail.
+ * A checkpoint lists at most this many producers with open transactions, or share groups. A list need not be complete,
+ * because one entry is enough to make `ottla mirror promote --strict` fail.
  */
-const OPEN_PRODUCERS_MAX = 10
+const LISTED_MAX = 10
 /** How long the offset of a deleted group is remembered. By then it has expired in the target too. */
 const GONE_OFFSET_MS = 8 * 86_400_000
 
@@ -202,18 +202,22 @@ export class Checkpointer {
 
     session.problems.set('groups', groups.report.problems)
     const hasAllGroups = job.settings.copiesGroups && groups.report.problems.length === 0 && !this.#topics.mayHideGroups
+    const [saved, rows] = [groups.groups(cut.late), new Map(cuts)]
+    const mayRedeliver = ({ type, offsets }: SavedGroup) =>
+      type === 'share' && offsets.some(one => !one.deliveries && rows.has(nameOf(one)))
     const checkpoint = {
       number: (state.values.checkpoint?.number ?? 0) + 1,
       timeMs,
       isQuiet,
       hasExactOffsets: hasAllGroups && (groups.isExact || isStill) && cut.isCausal,
+      unprovenShareGroups: saved.flatMap(one => (mayRedeliver(one) ? one.id : [])).slice(0, LISTED_MAX),
       unprovenProducers: [...cut.guessed, ...cut.assumed],
       openProducers: listOpenProducers(logs),
       unprovenTables,
       selection: job.settings.selection,
       absentTopics,
     }
-    const offsets = offsetRows(state, groups.groups(cut.late), id => groups.isUnread(id), new Map(cuts), timeMs)
+    const offsets = offsetRows(state, saved, id => groups.isUnread(id), rows, timeMs)
     // Store the current problems in the same write as the checkpoint. A failover may use the checkpoint immediately,
     // and must be able to report what is missing from it.
     const change = () => ({
@@ -257,7 +261,7 @@ function cutRow(log: SourceLog, startOffset: number, sample: number, lateCommits
 
 function listOpenProducers(logs: readonly SourceLog[]): number[] {
   const withOpen = logs.filter(log => log.transactions.open.size > 0)
-  return unique(withOpen.flatMap(log => [...log.transactions.open.keys()])).slice(0, OPEN_PRODUCERS_MAX)
+  return unique(withOpen.flatMap(log => [...log.transactions.open.keys()])).slice(0, LISTED_MAX)
 }
 
 function topicRows(state: MirrorState, covered: readonly SourceLog[], leftOut: readonly SourceLog[]) {

@@ -2,7 +2,7 @@
 
 import { nameOf } from '../../kafka-client/partitions.js'
 import { dateOf } from '../../runtime/node/real-time.js'
-import { type Problem, partitionOf, Report } from '../transfer/report.js'
+import { describeRedelivery, type Problem, partitionOf, Report } from '../transfer/report.js'
 import { describeLosses } from './reporter.js'
 import type { GroupDifferences } from './target/group-writer.js'
 import { type MirrorState, paddedEndOf } from './target/state.js'
@@ -32,6 +32,7 @@ export function describePlan(
     const text = `Producer ${producerId} has an open transaction in the source, and may still commit it there.`
     report.problem('transaction-open', `${text} The promotion aborts it.`, { producerId })
   }
+  report.add((checkpoint?.unprovenShareGroups ?? []).map(describeRedelivery))
   for (const one of checkpoint?.unprovenTables ?? []) {
     report.problem('unproven-values', `Keys of ${nameOf(one)} may lack their last value.`, one)
   }

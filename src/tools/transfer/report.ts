@@ -1,6 +1,8 @@
 import { matches } from './source/selection.js'
 
 const LISTED_MAX = 100
+export const UNMATCHED_OFFSETS =
+  'The group offsets may not match the saved transactions, so exactly-once applications may repeat or skip records.'
 
 /** Programs match problems by these names, so they never change. docs/reference/copy-problems.md explains them. */
 export type ProblemKind =
@@ -40,6 +42,11 @@ export interface Problem extends ProblemSubject {
 
 export function textOf({ text, remedy }: Problem): string {
   return remedy === undefined ? text : `${text} ${remedy}`
+}
+
+/** The problem of a share group whose start offsets are copied, but not the acknowledgements after them. */
+export function describeRedelivery(group: string): Problem {
+  return { kind: 'unproven-offsets', group, text: `Share group '${group}' may get acknowledged records again.` }
 }
 
 /** Returns only the `topic` and `partition` of an object, for use in a problem. */

@@ -16,10 +16,8 @@ export interface Run {
 export function expectCauses(cluster: SourceCluster, run: Run, { problems, hasExactOffsets }: Restored['told']) {
   const wrong = findFalseAlarm(problems, listCauses(cluster, run))
   if (wrong !== undefined) throw new Violation('false alarms', wrong)
-  const hasReason =
-    problems.length > 0 || !cluster.showsInternalTopics || isTroubled(cluster, run, cluster.offsetsTopic.logs)
-  if (!hasExactOffsets && run.hasGroups && !hasReason)
-    throw new Violation('false alarms', 'the offsets are said to be inexact')
+  if (!hasExactOffsets && run.hasGroups && problems.length === 0)
+    throw new Violation('pipelines', 'the offsets are inexact, but the backup reports no problem')
 }
 
 function isTroubled({ faults }: SourceCluster, { startedMs, isImpaired }: Run, logs: readonly SourceLog[]): boolean {
@@ -47,7 +45,8 @@ function listCauses(cluster: SourceCluster, run: Run): Causes {
     'unproven-values': anyLog(log => log.cleanedMs >= startedMs || log.skippedMs >= startedMs),
     'unproven-tombstones': anyLog(log => log.cleanedMs > 0 || log.skippedMs > 0),
     'unproven-transaction': ({ producerId = -1 }) => cluster.hadTransaction(startedMs, producerId),
-    'unproven-offsets': ({ group }) => (group === undefined ? cluster.hadTransaction(startedMs) : isAnyTroubled()),
+    'unproven-offsets': ({ group }) =>
+      group === undefined ? cluster.hadTransaction(startedMs) : !cluster.showsInternalTopics || isAnyTroubled(),
     'groups-not-copied': isAnyTroubled,
     'topic-not-copied': problem => wasReplaced(problem) || hidesTopic(problem),
     'configs-not-copied': problem => wasReplaced(problem) || isTroubled(cluster, run, []),

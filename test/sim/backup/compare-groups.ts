@@ -133,14 +133,14 @@ export class GroupComparison {
     return hasExactOffsets && !isReported(problems, 'unproven-transaction', { producerId })
   }
 
-  /** A share group skips no record. If its state is readable or its lag was 0, it starts after the finished ones. */
+  /** A share group skips no record. It starts after the finished ones, unless the backup reports a problem. */
   #expectShare(group: SourceGroup, { log, restored }: Match): void {
     const found = this.#restored.groups.get(group.id)?.shareStarts.get(log.name)
     const history = group.shares.get(log)?.since(this.#timeMs) ?? [null]
     if (found === undefined && history.includes(null)) return
     const states = history.filter(state => state !== null)
     const isIdle = states[0]?.firstUnacknowledged === log.end && log.branch.since(this.#timeMs).length === 1
-    const isKnown = isIdle || this.#cluster.showsInternalTopics
+    const isKnown = isIdle || !isReported(this.#restored.told.problems, 'unproven-offsets', { group: group.id })
     const least = Math.min(restored.end, states[0]?.[isKnown ? 'firstUnacknowledged' : 'storedStart'] ?? 0)
     const most = Math.max(-1, ...states.map(state => Math.max(state.firstUnacknowledged, restored.start)))
     if (isIdle) this.#cluster.world.count('check: share group without lag')

@@ -146,6 +146,13 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     edits: [{ file: 'src/tools/backup/source/share-progress.js', find: 'shared.length === 0', put: 'true' }],
   },
   {
+    name: 'takes the offsets of the coordinators for exact',
+    breaks: 'pipelines',
+    episode: 'single',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/source/snapshot.js', find: 'this.#savesGroups && !isReplayed', put: 'false' }],
+  },
+  {
     name: 'ends a log with a batch without records',
     breaks: 'readable end',
     episode: 'restores',

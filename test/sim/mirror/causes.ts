@@ -82,6 +82,7 @@ function listCauses(world: MirrorWorld, source: Source, checkpointMs: number): C
     'unproven-values': problem =>
       mayBeBehind() && (hasGaps(problem) || (wasLost(problem) && anyLog(wasCompacted)(problem))),
     'transaction-open': ({ producerId }) => cluster.logs.some(log => wasOpen(log, producerId, checkpointMs)),
+    'unproven-offsets': ({ group = '' }) => cluster.groups.get(group)?.type === 'share',
     'group-ahead': problem => problem.group === TRIAL_GROUP || hasLostOffset(cluster, problem),
   }
 }

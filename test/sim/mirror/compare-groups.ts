@@ -141,13 +141,16 @@ export class GroupComparison {
     return transaction === null ? timestamp < this.#promises.timeMs : this.#topics.isKept(transaction)
   }
 
-  /** A share group skips no record, and starts no earlier than its coordinator has stored. */
+  /** A share group skips no record. It starts no earlier than stored, and with status 0 after the finished records. */
   #expectShare(group: SourceGroup, { log, copy }: Match): void {
     const found = this.#find(group, log)?.offset
     const history = group.shares.get(log)?.since(this.#promises.timeMs) ?? [null]
     if (found === undefined && history.includes(null)) return
     const states = history.filter(state => state !== null)
-    const least = Math.min(copy.end, states[0]?.storedStart ?? 0)
+    const least = Math.min(
+      copy.end,
+      states[0]?.[this.#promises.isComplete ? 'firstUnacknowledged' : 'storedStart'] ?? 0,
+    )
     const most = Math.max(-1, ...states.map(state => Math.max(state.firstUnacknowledged, log.start.value)))
     if (found === undefined || found < least || found > most)
       throw new Violation(`groups continue: ${group.id} has ${log.name} at ${found}, not ${least} to ${most}`)

@@ -152,9 +152,14 @@ export class Promises {
     )
   }
 
+  /** Whether the command has ended with status 0. */
+  get isComplete(): boolean {
+    return this.#told.missing.length + this.#told.unprovenProducers.length === 0
+  }
+
   /** Otherwise the user was told that a pipeline may process some records twice. */
   isExact(transaction: Transaction): boolean {
-    const isInexact = !this.#isPlanned && !this.#told.hasExactOffsets
+    const isInexact = !this.#isPlanned && !this.#told.hasExactOffsets && !this.isComplete
     return !this.#excuse('excused: offsets are not exact', isInexact) && !this.maySplit(transaction)
   }
 

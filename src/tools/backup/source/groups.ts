@@ -1,6 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { Failure } from '../../../kafka-client/failure.js'
-import type { Report } from '../../transfer/report.js'
+import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
+import { Failure, nullIfFailure } from '../../../kafka-client/failure.js'
+import { nameOf } from '../../../kafka-client/partitions.js'
+import { Report } from '../../transfer/report.js'
 import type { SavedGroup } from '../../transfer/saved.js'
 import { askCoordinatorsOnce } from '../../transfer/source/groups.js'
 import type { Partitions } from './partitions.js'
@@ -26,4 +28,18 @@ export async function readGroups(partitions: Partitions, report: Report): Promis
     isComplete = false
   }
   return { groups: await addShareProgress(partitions, [...groups.values()], report), isComplete }
+}
+
+/** Reads the groups again. Resolves with null if a transaction is committing offsets, or if we cannot rule that out. */
+export async function readStableGroups({ client }: Partitions): Promise<SavedGroup[] | null> {
+  const groups = new Map<string, SavedGroup>()
+  const reading = askCoordinatorsOnce(client, groups, new Report(), await client.supports(OffsetFetch, 7))
+  return reading.then(() => [...groups.values()], nullIfFailure)
+}
+
+/** Lists the offsets that a transaction may have committed in the saved topics, in a form that can be compared. */
+export function listCommits(groups: readonly SavedGroup[], { logs }: Partitions): string[] {
+  const saved = new Set(logs.map(({ name }) => name))
+  const all = groups.flatMap(({ id, type, offsets }) => (type === 'share' ? [] : offsets.map(one => ({ id, ...one }))))
+  return all.flatMap(one => (saved.has(nameOf(one)) ? JSON.stringify(one) : [])).sort()
 }

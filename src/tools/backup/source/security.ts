@@ -20,9 +20,8 @@ export async function readSecurity(
       if (!(error instanceof Failure) || error.code === ErrorCode.NONE || isTemporary(error)) throw error
       if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
       const sentence = `The ${subject} cannot be read: ${errorName(error.code)}.`
-      // Brokers before Kafka 2.7 cannot list quotas or users. Most of those clusters have none, so a note is enough.
-      // Unreadable ACLs always count as a problem, because a restore without them could expose records.
-      if (part !== 'acls' && hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) report.note(sentence)
+      // Brokers before Kafka 2.7 cannot list users. A note is enough, because a restore only prints their names.
+      if (part === 'users' && hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) report.note(sentence)
       else report.problem('security-not-copied', `${sentence} To do without them, add --without ${part}.`)
       return []
     }

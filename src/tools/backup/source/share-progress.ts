@@ -8,7 +8,8 @@
  *   | acknowledged by the last request   | in delivery | acknowledged | not delivered |
  *
  * We read the ranges from `__share_group_state`. If that fails, we use the lag, which helps only if all records or none
- * are finished. In other cases we save the stored start offset, which may redeliver records but never skips any.
+ * are finished. In other cases we save the stored start offset, which may redeliver records but never skips any,
+ * and report a problem.
  */
 
 import { ErrorCode, ProtocolError } from '#protocol/errors.js'
@@ -27,7 +28,7 @@ import { Failure, fallback, isTemporary, refusal } from '../../../kafka-client/f
 import { LATEST, listRanges } from '../../../kafka-client/offsets.js'
 import { nameOf } from '../../../kafka-client/partitions.js'
 import { InFlight } from '../../../share-delivery/partition/in-flight.js'
-import type { Report } from '../../transfer/report.js'
+import { describeRedelivery, type Report } from '../../transfer/report.js'
 import { mayRedeliver, type SavedGroup, type SavedOffset } from '../../transfer/saved.js'
 import type { Partitions } from './partitions.js'
 
@@ -35,6 +36,7 @@ import type { Partitions } from './partitions.js'
 const STATE_RECORDS_MAX = 500_000
 /** The maximum attempts to read the lag. Brokers omit it for leaderless partitions, and before Kafka 4.2. */
 const LAG_READINGS_MAX = 3
+const REMEDY = `Allow Read on ${SHARE_TOPIC}, or let the group finish its records before the backup.`
 
 /** Adds the delivery states to the offsets of share groups, as far as they can be read. */
 export async function addShareProgress(
@@ -57,9 +59,11 @@ export async function addShareProgress(
       if (isTemporary(error)) outage = error.message
     }
   }
-  for (const { id } of outage === null ? [] : shared.filter(mayRedeliver)) {
-    const text = `The acknowledgements of share group '${id}' cannot be read: ${outage}`
-    report.problem('unproven-offsets', text, { group: id })
+  const saved = new Set(partitions.logs.map(({ name }) => name))
+  const remedy = outage === null ? REMEDY : `Its acknowledgements cannot be read: ${outage}`
+  for (const { id, offsets } of shared) {
+    if (offsets.some(one => !one.deliveries && saved.has(nameOf(one))))
+      report.add([{ ...describeRedelivery(id), remedy }])
   }
   const byId = new Map(shared.map(group => [group.id, group]))
   return groups.map(group => byId.get(group.id) ?? group)

@@ -10,6 +10,9 @@
  * With a slow store, the records of some "volatile" partitions are deleted before even a short attempt ends. We copy
  * those partitions into memory just before, between and right after the samples. Their records then need to survive for
  * only a few round trips.
+ *
+ * Group offsets match the saved transactions if we replay `__consumer_offsets` up to the cut. If we cannot read that
+ * topic, they match only if no transaction has committed offsets during the attempt. See `#isUndisturbed`.
  */
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { unique } from '../../../base/lists.js'
@@ -17,15 +20,16 @@ import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import { LATEST } from '../../../kafka-client/leader-requests.js'
 import { pause } from '../../../runtime/node/real-time.js'
-import { type Problem, partitionOf, Report } from '../../transfer/report.js'
+import { type Problem, partitionOf, Report, UNMATCHED_OFFSETS } from '../../transfer/report.js'
 import type { SavedGroup } from '../../transfer/saved.js'
 import { Coordinators } from '../../transfer/source/coordinators.js'
 import { type Cut, findCut } from '../../transfer/source/cut.js'
+import { hidesTransactions } from '../../transfer/source/hidden.js'
 import { OffsetCommits } from '../../transfer/source/offset-commits.js'
 import type { SavedLog } from '../../transfer/source/saved-log.js'
 import { TopicWitnesses } from '../../transfer/source/topic-witnesses.js'
 import { Copier, type CopierParts } from './copier.js'
-import { type FoundGroups, readGroups } from './groups.js'
+import { type FoundGroups, listCommits, readGroups, readStableGroups } from './groups.js'
 import type { SourceTopic } from './partitions.js'
 import type { ReadSaved } from './saved-values.js'
 import { restartRepaired } from './unreadable.js'
@@ -44,6 +48,11 @@ const SERIES = [
 /** The time limit for one attempt's high-watermark sampling, which is slow in large or distant clusters. */
 const SERIES_MS_MAX = 10_000
 const ATTEMPTS_MAX = 12
+/** The attempts to find a moment at which no transaction commits offsets, if `__consumer_offsets` is unreadable. */
+const CALM_ATTEMPTS_MAX = 4
+const OFFSETS_REMEDY =
+  'The backup could not replay __consumer_offsets. Allow Read on that topic, and abort hanging transactions. ' +
+  'Otherwise stop the applications that use transactions during the backup.'
 /** The most records to replay from `__consumer_offsets`. A hanging transaction can make its tail very long. */
 const COMMITS_MAX = 500_000
 const SAMPLES_PER_COORDINATOR_CHECK = 4
@@ -71,6 +80,8 @@ interface Attempt {
   readonly isValid: boolean
   /** Whether the source has removed data during the attempt, before it was copied. */
   readonly isOvertaken: boolean
+  /** Whether transactions may have committed offsets that the attempt could not see. */
+  readonly isDisturbed: boolean
 }
 
 export class SourceSnapshotter {
@@ -80,6 +91,8 @@ export class SourceSnapshotter {
   readonly #savesGroups: boolean
   /** Null once the first attempt has made this check. */
   #check: (() => CompactionCheck) | null
+  /** Whether a transaction was still committing offsets at the end of the previous attempt. */
+  #wasCommitting = false
 
   constructor(parts: CopierParts, savesGroups: boolean, check: (() => CompactionCheck) | null = null) {
     this.#check = check
@@ -98,12 +111,14 @@ export class SourceSnapshotter {
       await partitions.discover()
       const missing = partitions.findMissing(listed)
       if (count === 1) await restartRepaired(partitions)
-      const { snapshot, report, isValid, isOvertaken } = await this.#attempt(SERIES[level]!, unproven, missing)
+      const attempt = await this.#attempt(SERIES[level]!, unproven, missing)
+      const { snapshot, report, isValid, isOvertaken } = attempt
       const { guessed, assumed, isCausal } = snapshot.cut
       const isLast = count === ATTEMPTS_MAX
       unproven = [...guessed, ...assumed]
       const wantsMore = (unproven.length > 0 || !isCausal) && level < SERIES.length - 1
-      if (isValid && (isLast || (!wantsMore && !isOvertaken && isCausal))) {
+      const wantsCalm = attempt.isDisturbed && count < CALM_ATTEMPTS_MAX
+      if (isValid && (isLast || (!wantsMore && !wantsCalm && !isOvertaken && isCausal))) {
         this.#parts.report.add(report.problems)
         for (const sentence of report.notes) this.#parts.report.note(sentence)
         return snapshot
@@ -120,6 +135,7 @@ export class SourceSnapshotter {
     const report = new Report()
     const known = partitions.logs
     const existing = partitions.topics.flatMap(topic => topic.logs)
+    for (const log of existing) log.hasNewCommits = false
     await this.#copier.catchUp()
     const timeMs = await this.#copier.beginCut(known)
     const commits = new OffsetCommits()
@@ -145,12 +161,15 @@ export class SourceSnapshotter {
       lastSlot,
     )
     const groups = hasCommits ? commits.appliedTo(found.groups, cut.late) : found.groups
-    const hasAllCommits = hasCommits && found.isComplete && (offsetLogs.length > 0 || found.groups.length === 0)
+    const isReplayed = hasCommits && (offsetLogs.length > 0 || found.groups.length === 0)
+    const isDisturbed = this.#savesGroups && !isReplayed && !(await this.#isUndisturbed(found, cut))
+    if (isDisturbed) report.problem('unproven-offsets', UNMATCHED_OFFSETS, { remedy: OFFSETS_REMEDY })
+    const hasAllCommits = this.#savesGroups && found.isComplete && !isDisturbed
     const kept = new Set(partitions.topics.flatMap(topic => topic.logs).filter(log => partitions.isListed(log)))
     const deleted = [...existing, ...added].filter(log => !kept.has(log) && !partitions.forbidden.has(log.topic))
     const losses = describeLosses([...logs, ...added.filter(isUsable)], deleted, missing, groups)
     report.add(losses)
-    reportCut(cut, coordinators, report)
+    reportCut(cut, coordinators, cut.assumed.length > 0 && (await hidesTransactions(partitions.client)), report)
     // Only the partitions of this snapshot count. `unavailable` also has those of deleted topics and earlier attempts.
     const hasExactOffsets = hasAllCommits && cut.isCausal && [...kept].every(isUsable)
     // A partition created during this attempt has only one high-watermark sample, too few to find transaction
@@ -161,7 +180,25 @@ export class SourceSnapshotter {
       report,
       isValid: logs.every(log => log.sampleCount > lastSlot && log.isDone) && added.filter(isUsable).every(fitsIn),
       isOvertaken: losses.length > 0 || deleted.length > 0,
+      isDisturbed,
     }
+  }
+
+  /**
+   * Whether the offsets that the coordinators told before the samples match the cut. There are two proofs:
+   *
+   * - The attempt has copied no COMMIT marker, and the transactions that earlier attempts copied had finished.
+   * - The offsets are still the same, and no transaction is committing any. The cut must then abort no commit, because
+   *   the offsets may include a transaction whose other markers came later.
+   */
+  async #isUndisturbed({ groups }: FoundGroups, { late }: Cut): Promise<boolean> {
+    const { partitions } = this.#parts
+    if (!this.#wasCommitting && !partitions.logs.some(log => log.hasNewCommits)) return true
+    const stable = await readStableGroups(partitions)
+    this.#wasCommitting = stable === null
+    if (stable === null) return false
+    const [before, after] = [listCommits(groups, partitions), listCommits(stable, partitions)]
+    return String(before) === String(after) && (late.size === 0 || after.length === 0)
   }
 
   async #checkCompaction(logs: readonly SavedLog[]): Promise<void> {
@@ -250,7 +287,8 @@ function describeLosses(
   return report.problems
 }
 
-function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinators, report: Report): void {
+function reportCut(cut: Cut, coordinators: Coordinators, isHidden: boolean, report: Report): void {
+  const { guessed, assumed, isCausal } = cut
   const repeats = 'A saved transaction has consumed one that is not saved, so a pipeline may repeat it.'
   if (!isCausal) report.problem('unproven-offsets', repeats)
   const reportUnproven = (producerId: number, cause: string) => {
@@ -259,9 +297,9 @@ function reportCut({ guessed, assumed, isCausal }: Cut, coordinators: Coordinato
   }
   for (const id of guessed) reportUnproven(id, 'it was found by timestamps')
   for (const id of assumed) {
-    if (coordinators.mayBeCommitting(id)) {
-      reportUnproven(id, 'its coordinator may be stuck')
-    } else {
+    if (coordinators.mayBeCommitting(id)) reportUnproven(id, 'its coordinator may be stuck')
+    else if (isHidden) reportUnproven(id, 'to ask its coordinator, allow Describe on all transactional ids')
+    else {
       report.note(`Producer ${id} has a silent open transaction that no coordinator tells about. It counts as aborted.`)
     }
   }

@@ -34,6 +34,8 @@ export interface Checkpoint {
   /** Whether the source has got no record since the previous checkpoint, and its options were read again. */
   readonly isQuiet: boolean
   readonly hasExactOffsets: boolean
+  /** Some of the share groups that may have acknowledged records after their start offsets. */
+  readonly unprovenShareGroups?: readonly string[]
   readonly unprovenProducers: readonly number[]
   /** Some of the producers that have an open transaction in the source. */
   readonly openProducers: readonly number[]

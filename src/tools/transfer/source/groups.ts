@@ -16,10 +16,15 @@ import type { GroupName, SavedGroup, SavedOffset } from '../saved.js'
 
 const GROUPS_PER_REQUEST = 200
 
-/** Adds the groups of all coordinators to `groups`. Rejects with a temporary error if some may be missing. */
-export async function askCoordinatorsOnce(client: Client, groups: Map<string, SavedGroup>, report: Report) {
+type Groups = Map<string, SavedGroup>
+
+/**
+ * Adds the groups of all coordinators to `groups`. Rejects with a temporary error if some may be missing, and with
+ * `requireStable` also if an unfinished transaction has committed offsets.
+ */
+export async function askCoordinatorsOnce(client: Client, groups: Groups, report: Report, requireStable = false) {
   const before = await findCoordinators(client)
-  await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report)))
+  await allFinished(before.brokers.map(broker => readFrom(client, broker, groups, report, requireStable)))
   // Retry if a coordinator has moved meanwhile, because its groups may be missing from all lists.
   const { leaders } = await findCoordinators(client)
   if (leaders.includes(-1)) throw leaderless({ topic: OFFSETS_TOPIC, partition: leaders.indexOf(-1) })
@@ -32,13 +37,14 @@ async function findCoordinators(client: Client) {
   return { brokers: brokers.map(({ nodeId }) => nodeId), leaders: partitions.map(({ leaderId }) => leaderId) }
 }
 
-async function readFrom(client: Client, broker: number, groups: Map<string, SavedGroup>, report: Report) {
+async function readFrom(client: Client, broker: number, groups: Groups, report: Report, requireStable: boolean) {
   const response = await client.toBroker(broker, ListGroups, { statesFilter: [], typesFilter: [] })
   const listed = checked(response, `the groups of broker ${broker}`)
     .groups.filter(({ groupId }) => !isToolGroup(groupId))
     .map(({ groupId, groupType }) => ({ id: groupId, type: groupType.toLowerCase() || 'classic' }))
   const readCommitted = async (some: typeof listed): Promise<void> => {
-    const response = await client.toBroker(broker, OffsetFetch, buildOffsetFetch(some.map(({ id }) => id)))
+    const request = { ...buildOffsetFetch(some.map(({ id }) => id)), requireStable }
+    const response = await client.toBroker(broker, OffsetFetch, request)
     // Before version 8, a request has only one group.
     if (response.groups.length === 0 && some.length > 1) {
       return void (await mapConcurrently(some, group => readCommitted([group])))
@@ -59,11 +65,12 @@ async function readFrom(client: Client, broker: number, groups: Map<string, Save
  *
  * A share group's start offset may lag behind the records that the group has acknowledged. If the group's lag in a
  * partition is 0, it has finished all records. We then use the end offset in `earlierEnds`, which was read beforehand.
+ * If the lag shows that the group has finished no record after its start offset, `deliveries` is empty.
  */
 export function askForGroup(
   client: Client,
   group: GroupName,
-  groups: Map<string, SavedGroup>,
+  groups: Groups,
   report: Report,
   earlierEnds: ReadonlyMap<string, number> = new Map(),
 ) {
@@ -71,15 +78,17 @@ export function askForGroup(
     if (group.type !== 'share') return checkedOffsetsOf(group, await fetchOffsets(client, group.id))
     const offsets = await groupOffsets(client, group.id, 'share').read()
     return offsets.map(({ lag, ...position }) => {
-      const finishedEnd = lag === 0 ? earlierEnds.get(nameOf(position)) : undefined
-      return { ...position, offset: Math.max(position.offset, finishedEnd ?? -1), leaderEpoch: -1, metadata: '' }
+      const end = earlierEnds.get(nameOf(position))
+      const offset = Math.max(position.offset, lag === 0 ? (end ?? -1) : -1)
+      const isExact = offset + (lag ?? 0) >= (end ?? Infinity)
+      return { ...position, offset, leaderEpoch: -1, metadata: '', ...(isExact && { deliveries: [] }) }
     })
   })
 }
 
 /** Adds a group with the offsets that `read` returns, or reports why it is left out. */
 async function addGroup(
-  groups: Map<string, SavedGroup>,
+  groups: Groups,
   report: Report,
   { id, type }: GroupName,
   read: () => SavedOffset[] | Promise<SavedOffset[]>,

@@ -8,6 +8,7 @@
 
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeGroups } from '#protocol/messages/describe-groups.js'
+import { DescribeTransactions } from '#protocol/messages/describe-transactions.js'
 import { Metadata } from '#protocol/messages/metadata.js'
 import { findAcls } from '../../../kafka-client/admin/acls.js'
 import { hiddenTopics } from '../../../kafka-client/admin/brokers.js'
@@ -95,6 +96,12 @@ async function probeGroups(client: Client, access: 'denied' | 'unknown'): Promis
   }
   const isOpen = access === 'denied' && (await mayBeOpenByDefault(client))
   return isOpen ? report(`Consumer groups that have an ACL may be missing${OPEN_BY_DEFAULT}`) : []
+}
+
+/** Whether ListTransactions may omit transactions because of ACLs. False if the brokers are too old to list any. */
+export async function hidesTransactions(client: Client): Promise<boolean> {
+  const response = await client.toAny(DescribeTransactions, { transactionalIds: [UNUSED_NAME] }).catch(nullIfFailure)
+  return response?.transactionStates[0]?.errorCode === ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
 }
 
 /** Tests whether the user may describe the cluster. 'unknown' means no authorizer, or one that is not Kafka's. */

@@ -79,6 +79,8 @@ export class SavedLog implements TopicPartition {
   regularGaps = { count: 0 }
   producerIdMax: number
   hasCommits = false
+  /** Whether a COMMIT marker was copied since the current snapshot attempt began. The snapshot resets it. */
+  hasNewCommits = false
   /** Whether the source has deleted records of the current snapshot before they were copied. */
   isOvertaken = false
   /** The partition's state in the previous backup. Null if we are copying the partition from scratch. */
@@ -499,6 +501,7 @@ export class SavedLog implements TopicPartition {
     const isCommit = readControlMarker(bytes, at)?.type === 'COMMIT'
     part.marker = { isCommit, offset, slot: this.slotOf(offset), timestamp: batch.maxTimestamp(bytes, at) }
     this.hasCommits ||= isCommit
+    this.hasNewCommits ||= isCommit
     this.#open.delete(part.producerId)
     if (part.marker.slot > 0) this.#closed.push(part)
   }

@@ -74,6 +74,7 @@ export class SourceBroker {
     OffsetFetch: request => this.#offsetFetch(request),
     DescribeShareGroupOffsets: request => this.#shareOffsets(request),
     ListTransactions: request => this.#listTransactions(request),
+    DescribeTransactions: () => ({ transactionStates: [] }),
     DescribeLogDirs: () => this.#describeLogDirs(),
     DescribeAcls: request => this.#describeAcls(request),
     DescribeClientQuotas: () => ({ errorCode: 0, errorMessage: null, entries: [] }),
@@ -364,9 +365,10 @@ export class SourceBroker {
   }
 
   #offsetFetch(request: RequestOf<typeof OffsetFetch>) {
-    if (request.requireStable) throw new Error('the model does not wait for stable offsets')
+    const unstable = request.requireStable ? [...this.#cluster.pendingCommits.values()].map(({ id }) => id) : []
     const groups = (this.#cluster.isOld ? [request] : request.groups).map(({ groupId }) => {
-      const errorCode = this.#findGroupError(groupId)
+      const errorCode =
+        this.#findGroupError(groupId) || (unstable.includes(groupId) ? ErrorCode.UNSTABLE_OFFSET_COMMIT : 0)
       const commits = this.#cluster.groups.get(groupId)?.commits
       if (errorCode !== 0 || commits === undefined) return { groupId, errorCode, topics: [] }
       const topics = byTopic(this.#cluster, commits, ({ partition }, { offset, metadata }) => {

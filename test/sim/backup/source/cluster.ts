@@ -84,6 +84,8 @@ export class SourceCluster {
   readonly defaults: Timeline<Options>
   /** By producer id, as ListTransactions names them. */
   readonly transactionStates = new Map<number, string>()
+  /** The transactions that have committed offsets, each with the group that still waits for its marker. */
+  readonly pendingCommits = new Map<Transaction, SourceGroup>()
   readonly offsetsTopic: SourceTopic
   readonly shareTopic: SourceTopic
   /** Whether the user of the backups may read these two topics. */
@@ -220,7 +222,8 @@ export class SourceCluster {
     }
     const { key, value } = offsetRecord(group.id, log.topic, log.partition, stored)
     group.home.write([{ key: toText(key)!, value: toText(value) }], commit?.transaction)
-    if (!commit?.transaction) this.applyCommit(group, log, commit)
+    if (commit?.transaction) this.pendingCommits.set(commit.transaction, group)
+    else this.applyCommit(group, log, commit)
   }
 
   applyCommit(group: SourceGroup, log: SourceLog, commit: Commit | null): void {

@@ -114,6 +114,7 @@ export class Workload {
       while (!log.isOnline && this.#cluster.has(log)) yield
       if (!this.#cluster.has(log)) continue
       log.mark(isCommit ? 'COMMIT' : 'ABORT', transaction, producer.epoch)
+      if (this.#cluster.pendingCommits.get(transaction)?.home === log) this.#cluster.pendingCommits.delete(transaction)
       if (isCommit) onCommit(log)
     }
     transaction.completedMs = world.nowMs

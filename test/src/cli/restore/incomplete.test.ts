@@ -3,9 +3,10 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { findLacks, type RestoreScope } from '#src/cli/restore/incomplete.js'
 import { startBroker } from '#src/index.js'
+import { RecordState } from '#src/share-delivery/partition/in-flight.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
 import type { Problem } from '#src/tools/transfer/report.js'
-import { data } from '../../tools/backup/restore/saved.js'
+import { data, group, marker, THEN } from '../../tools/backup/restore/saved.js'
 import { testFolder } from '../admin/folder.js'
 import { runRestore, startTarget } from './running.js'
 
@@ -45,7 +46,7 @@ test('only the problems of the restored parts count', () => {
     restoresCluster: false,
   }
   const counts = (problem: Omit<Problem, 'text'>, changes: Partial<RestoreScope> = {}) => {
-    const manifest = { topics: [{ name: 't' }], problems: [problem] } as unknown as BackupManifest
+    const manifest = { topics: [{ name: 't' }], groups: [], problems: [problem] } as unknown as BackupManifest
     return findLacks(manifest, { ...narrow, ...changes }).length === 1
   }
   const [all, matching] = [[], ['*']].map(topics => ({ selection: { topics, exclude: [] } }))
@@ -65,4 +66,47 @@ test('only the problems of the restored parts count', () => {
   }
   assert.equal(counts({ kind: 'records-deleted', topic: 't' }), false)
   assert.deepEqual([counts({ kind: 'other' }), counts({ kind: 'unproven-transaction' })], [true, true])
+})
+
+/** Saves a backup as Ottla 0.30 did without Read on the internal topics, and restores it into a new folder. */
+async function restoreOld(name: string, batches: readonly Buffer[], rest: Partial<BackupManifest>) {
+  const old = await newBackups()
+  await old.save({ t: { partitions: [{ batches }] } }, rest)
+  return runRestore(`${old.folder} --data ${join(folder.path, name)} --allow-expiry`)
+}
+
+const PRODUCER = { producer: [7, 0] } as const
+const TRANSACTION = [data(0, ['a'], PRODUCER), marker(1, 'COMMIT', PRODUCER)]
+const INEXACT = { hasExactOffsets: false, groups: [group('step', 'classic', [['t', 0, 0]])], timeMs: THEN }
+
+test('a restore ends with 4 if an old backup has inexact offsets beside a recent transaction', async () => {
+  const { status, text } = await restoreOld('recent', TRANSACTION, INEXACT)
+  assert.equal(status, 4)
+  assert.match(text, /1 problem: The group offsets may not match the saved transactions/)
+})
+
+test('inexact offsets of an old backup do not count if its transactions had ended long before', async () => {
+  const timeMs = THEN + 86_400_000
+  const batches = [...TRANSACTION, data(2, ['b'], { timestamp: timeMs })]
+  assert.equal((await restoreOld('past', batches, { ...INEXACT, timeMs })).status, 0)
+})
+
+test('a restore ends with 4 if an old backup lacks the acknowledgements of a share group', async () => {
+  const { status, text } = await restoreOld('share', [data(0, ['a'])], { groups: [group('q', 'share', [['t', 0, 0]])] })
+  assert.equal(status, 4)
+  assert.match(text, /1 problem: Share group 'q' may get acknowledged records again/)
+})
+
+test('a running cluster cannot take acknowledgements after the start offset, but a new one can', () => {
+  const lacksOf = (deliveryState: number, restoresCluster: boolean) => {
+    const offsets = [{ deliveries: [{ deliveryState }] }]
+    const manifest = { topics: [], problems: [], groups: [{ id: 'q', type: 'share', offsets }] }
+    const scope = { selection: { topics: [], exclude: [] }, restoresGroups: true, restoresSchemas: true }
+    return findLacks(manifest as never, { ...scope, restoresCluster }).map(({ group }) => group)
+  }
+  const { ACKNOWLEDGED, AVAILABLE } = RecordState
+  assert.deepEqual(
+    [lacksOf(ACKNOWLEDGED, false), lacksOf(AVAILABLE, false), lacksOf(ACKNOWLEDGED, true)],
+    [['q'], [], []],
+  )
 })

@@ -25,12 +25,18 @@ const exists = async (topic: string) => (await topicNames(client)).includes(topi
 const offsetsOf = async (id: string, type = 'classic') =>
   (await readTargetOffsets(client, { id, type })).map(one => `${one.topic}-${one.partition}:${one.offset}`).join(' ')
 
+/** A share group that has acknowledged nothing after its start offset. */
+function shareGroup(id: string, topic: string, offset: number) {
+  const saved = group(id, 'share', [[topic, 0, offset]])
+  return { ...saved, offsets: saved.offsets.map(one => ({ ...one, deliveries: [] })) }
+}
+
 test('a topic returns with its gaps, start and end, options and groups, after a plan and a question', async () => {
   const backups = await newBackups()
   const [late, open] = [{ producer: [1, 0] }, { producer: [2, 0] }] as const
   const batches = [data(4, ['gone', 'a']), data(9, ['b'], late), marker(10, 'COMMIT', late), data(11, ['c'], open)]
   const partitions = [{ batches, startOffset: 5, endOffset: 14, lateCommits: [10] }, { startOffset: 2 ** 33 }, {}]
-  const groups = [group('g', 'consumer', [['t', 0, 99]]), group('queue', 'share', [['t', 0, 9]])]
+  const groups = [group('g', 'consumer', [['t', 0, 99]]), shareGroup('queue', 't', 9)]
   await backups.save({ t: { partitions, options: { 'max.message.bytes': '1234' } }, other: holding('x') }, { groups })
   await backups.expect(
     '--topics t --dry-run',
@@ -118,7 +124,7 @@ test('a running group keeps its offsets, and the printed commands set the saved 
 
 test('a group of another type is reported, and does not hold back the topic', async () => {
   const backups = await newBackups()
-  await backups.save({ typed: holding('x') }, { groups: [group('changed', 'share', [['typed', 0, 1]])] })
+  await backups.save({ typed: holding('x') }, { groups: [shareGroup('changed', 'typed', 1)] })
   await ok('topics create plain')
   await ok('groups reset-offsets changed --topic plain --to 0 --yes')
   await backups.expect('--topics typed --yes', 4, /Group 'changed' did not get its offsets: GROUP_ID_NOT_FOUND/)

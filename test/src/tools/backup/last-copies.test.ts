@@ -3,9 +3,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import type { BackupOptions } from '#src/tools/backup/back-up.js'
+import { LastCopies } from '#src/tools/backup/last-copies.js'
 import { allBackups } from '#src/tools/backup/prune.js'
 import { modelBackups } from './model-backups.js'
 import { DEFAULTS, HOUR_MS, type ModelCluster } from './model-cluster.js'
+import { group } from './restore/saved.js'
 
 const { signal } = DEFAULTS
 
@@ -120,4 +122,13 @@ test('a group that was deleted is no problem for a restricted user, and keeps no
   const newest = await backUp({ without: ['acls'] })
   assert.deepEqual(newest.problems, [])
   assert.deepEqual(await listIds(), [newest.id])
+})
+
+test('an old backup whose inexact offsets are not reported does not replace an exact one', async () => {
+  const { backUp } = setUp()
+  const [exact, newer] = [await backUp(), await backUp()]
+  const copies = new LastCopies()
+  const judge = (manifest: typeof exact) => copies.judge({ ...manifest, key: manifest.id }, manifest)
+  judge({ ...newer, hasExactOffsets: false, groups: [group('g', 'classic', [])] })
+  assert.deepEqual(judge(exact), { reason: 'it is the last one with exact group offsets' })
 })

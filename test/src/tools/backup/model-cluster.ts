@@ -100,6 +100,8 @@ export class ModelCluster {
   responseBytes = Infinity
   readonly topics = new Map<string, { id: string; options: Record<string, string>; logs: ModelLog[] }>()
   readonly groups = new Map<string, SavedOffset[]>()
+  /** The groups for which an unfinished transaction has committed offsets. */
+  readonly unstableGroups = new Set<string>()
   /** The states of transactions that the user may see, by producer. */
   readonly transactions = new Map<number, string>()
   /** Runs before each request, and before each partition of ListOffsets. */
@@ -241,10 +243,11 @@ export class ModelCluster {
     return { results }
   }
 
-  #offsets({ groups }: RequestOf<typeof OffsetFetch>) {
+  #offsets({ groups, requireStable }: RequestOf<typeof OffsetFetch>) {
     return {
       groups: groups!.map(({ groupId }) => ({
         groupId,
+        errorCode: requireStable && this.unstableGroups.has(groupId) ? ErrorCode.UNSTABLE_OFFSET_COMMIT : 0,
         topics: (this.groups.get(groupId) ?? []).map(({ topic, partition, offset, metadata }) => ({
           name: topic,
           partitions: [{ partitionIndex: partition, committedOffset: offset, metadata, errorCode: 0 }],

@@ -103,9 +103,8 @@ test('groups keep offsets in saved partitions, and previous ones only while a co
     const saved = savedGroups({ groups, topics, isComplete } as never, topics as never, previous as never, report)
     const texts = saved.map(({ id, offsets }) => `${id} ${offsets.map(({ topic, offset }) => `${topic}:${offset}`)}`)
     assert.deepEqual(texts, isComplete ? ['found t:0'] : ['found t:0', 'away t:1'])
-    assert.match(report.notes.at(-1)!, /^After a restore, share group 'found' may get acknowledged records again/)
     const lowered = isComplete ? [] : ["Group 'away' is beyond the end of t-0, and is saved at that end."]
-    assert.deepEqual(report.notes.slice(0, -1), lowered)
+    assert.deepEqual(report.notes, lowered)
   }
 })
 

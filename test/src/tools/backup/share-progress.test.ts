@@ -1,4 +1,4 @@
-/** A share group that has finished all records, in a cluster that hides `__share_group_state`. */
+/** A share group that has finished all records or some, in a cluster that hides `__share_group_state`. */
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
@@ -9,14 +9,20 @@ import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { textsOf } from '../problems.js'
 import { ModelCluster } from './model-cluster.js'
 
-function setUp() {
+function setUp(lag = 0) {
   const cluster = new ModelCluster()
   const log = cluster.create('jobs')[0]!
   log.write(['a', 'b', 'c'])
   const group = { groupId: 'workers', protocolType: 'share', groupState: 'Empty', groupType: 'share' }
   cluster.handlers.ListGroups = () => ({ errorCode: 0, groups: [group] })
   cluster.handlers.DescribeShareGroupOffsets = () => {
-    const partition = { partitionIndex: 0, startOffset: 1, leaderEpoch: 0, lag: log.leader < 0 ? -1 : 0, errorCode: 0 }
+    const partition = {
+      partitionIndex: 0,
+      startOffset: 1,
+      leaderEpoch: 0,
+      lag: log.leader < 0 ? -1 : lag,
+      errorCode: 0,
+    }
     const topics = [{ topicName: 'jobs', topicId: ZERO_UUID, partitions: [partition] }]
     return { groups: [{ groupId: 'workers', errorCode: 0, topics }] }
   }
@@ -46,5 +52,18 @@ test('it is a problem if its coordinator goes away before it has told the lag', 
     throw refusal({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE }, 'workers')
   }
   const { problems } = await cluster.backUp(new MemoryStore())
-  assert.match(textsOf(problems).join(), /acknowledgements of share group 'workers' cannot be read/)
+  assert.match(textsOf(problems).join(), /'workers' may get acknowledged .* Its acknowledgements cannot be read/)
+})
+
+test('it is a problem if the group has finished only some records after its stored start offset', async () => {
+  const { problems } = await setUp(1).cluster.backUp(new MemoryStore())
+  assert.match(textsOf(problems).join(), /^Share group 'workers' may get .* Allow Read on __share_group_state/)
+})
+
+test('it is no problem if the group has finished no record after its stored start offset', async () => {
+  assert.deepEqual((await setUp(2).cluster.backUp(new MemoryStore())).problems, [])
+})
+
+test('it is no problem if the topic of the group is not saved', async () => {
+  assert.deepEqual((await setUp(1).cluster.backUp(new MemoryStore(), { exclude: ['jobs'] })).problems, [])
 })

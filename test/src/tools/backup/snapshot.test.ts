@@ -40,6 +40,7 @@ class World {
     this.#random = random
     this.#showsStates = random.below(2) === 0
     const { cluster } = this
+    cluster.isKafka4 = true
     const isHidden = random.below(3) === 0
     cluster.errorOf = (_, topic) => (isHidden && topic.startsWith('__') ? ErrorCode.TOPIC_AUTHORIZATION_FAILED : 0)
     const producers = Array.from({ length: 1 + random.below(4) }, (_, id) => this.#produce(id, random.pick([1, 2])))
@@ -79,6 +80,9 @@ class World {
         yield* wait() as undefined[]
       }
       this.#offsets.append(buildBatch({ ...header, records: [commitOf(`g${producerId}`, consumed)] }))
+      const { groups, unstableGroups } = this.cluster
+      groups.set(`g${producerId}`, groups.get(`g${producerId}`) ?? [])
+      unstableGroups.add(`g${producerId}`)
       yield* wait() as undefined[]
       // The transaction stays open for ever.
       if (random.below(150) === 0) return
@@ -88,7 +92,8 @@ class World {
       for (const log of [...touched].sort(() => random.next() - 0.5)) {
         yield* wait() as undefined[]
         mark(log, transaction.isCommitted, producerId, producerEpoch, this.cluster.nowMs)
-        if (log === this.#offsets && transaction.isCommitted) this.cluster.groups.set(`g${producerId}`, [consumed])
+        if (log === this.#offsets && transaction.isCommitted) groups.set(`g${producerId}`, [consumed])
+        if (log === this.#offsets) unstableGroups.delete(`g${producerId}`)
       }
       transaction.completedMs = this.cluster.nowMs
       setState('CompleteCommit')
@@ -121,6 +126,7 @@ function check(
     Object.entries(records).flatMap(([name, all]) => all.map(one => `${name} ${parseInt(one, 10)}`)),
   )
   const isKept = ({ records }: Transaction) => records.some(one => saved.has(one))
+  assert.ok(manifest.hasExactOffsets || manifest.problems.length > 0, 'inexact offsets are not reported')
   const warnings = [...textsOf(manifest.problems), ...manifest.notes].join()
   const proven = transactions.filter(({ producerId }) => !warnings.toLowerCase().includes(`producer ${producerId} `))
   for (const one of transactions) if (!one.isCommitted) assert.ok(!isKept(one), 'an aborted transaction is committed')

@@ -153,9 +153,9 @@ test('deleted records of a partition that is newer than the previous backup are 
   assert.deepEqual([brief(await cluster.backUp(store)), brief(await cluster.backUp(store, { isFull: true }))], [[], []])
 })
 
-test('a broker that cannot list its ACLs is a problem, and one that cannot list its quotas is not', async () => {
+test('a broker that cannot list its ACLs is a problem, and one that cannot list its users is not', async () => {
   const { cluster, store } = setUp('a')
-  delete cluster.handlers.DescribeClientQuotas
+  delete cluster.handlers.DescribeUserScramCredentials
   assert.deepEqual(brief(await cluster.backUp(store)), [])
   delete cluster.handlers.DescribeAcls
   assert.deepEqual(brief(await cluster.backUp(store)), ['security-not-copied'])

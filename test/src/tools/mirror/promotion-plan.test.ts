@@ -177,3 +177,9 @@ test('a group at offset 0 is not said to skip records', () => {
   assert.match(textOf(3, null), /may skip or repeat records\.$/)
   assert.match(textOf(3, 0), /would skip records\.$/)
 })
+
+test('a promotion reports the share groups whose acknowledgements the target lacks', () => {
+  const checkpoint = { ...CHECKPOINT, unprovenShareGroups: ['workers'] }
+  const { missing } = describePlan('m', stateWith({ checkpoint }), true)
+  assert.deepEqual(textsOf(missing), ["Share group 'workers' may get acknowledged records again."])
+})

@@ -299,9 +299,9 @@ for (const { title, policy = 'compact', atMs, manifest = {}, notes } of [
     notes: [],
   },
   {
-    title: 'says that groups with inexact offsets may be behind',
+    title: 'has no note about inexact offsets if there are no transactions',
     manifest: { hasExactOffsets: false, groups: GROUPS },
-    notes: [/^groups that commit in transactions may be behind/],
+    notes: [],
   },
   {
     title: 'repeats the problems of its backup',

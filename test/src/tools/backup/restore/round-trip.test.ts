@@ -23,9 +23,11 @@ const AUTHORIZED = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyo
 const { path } = testFolder()
 let folders = 0
 
-async function backUp(kafka: Kafka, flags = '--no-group'): Promise<string> {
+async function backUp(kafka: Kafka, flags = '--no-group', status = 0): Promise<string> {
   const folder = join(path, `backup${folders++}`)
-  await commandsFor(kafka).ok(`backup ${folder} ${flags}`)
+  const { ok, fails } = commandsFor(kafka)
+  const line = `backup ${folder} ${flags}`
+  await (status === 0 ? ok(line) : fails(line, status, /Problem: Share group/))
   return folder
 }
 
@@ -140,7 +142,7 @@ for (const { mayRead, acknowledged, delivered, isTold } of SHARE_CASES) {
     for (const [first, last] of acknowledged) await member.finish(first, last)
     if (!mayRead) await ok('acls create --principal other --operation read --topic __share_group_state')
     const logger = keepingLogger()
-    await using first = await startBroker({ restore: await backUp(source), logger })
+    await using first = await startBroker({ restore: await backUp(source, undefined, isTold ? 4 : 0), logger })
     await using second = await startBroker({ restore: await backUp(first) })
     await second.produce('t', 'new')
     using next = await heartbeatMember(second.bootstrapServers, 'share', 't')

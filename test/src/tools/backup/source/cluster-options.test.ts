@@ -151,7 +151,8 @@ test('unreadable ACLs are a problem, as are refused quotas, and an outage fails 
   }
   assert.match(await read('DescribeAcls', refused(TOO_OLD)), /^security-not-copied: The ACLs .*--without acls\.$/)
   assert.match(await read('DescribeClientQuotas', refused(DENIED)), /^security-not-copied: The quotas/)
-  assert.equal(await read('DescribeClientQuotas', refused(TOO_OLD)), 'The quotas cannot be read: UNSUPPORTED_VERSION.')
+  assert.match(await read('DescribeClientQuotas', refused(TOO_OLD)), /^security-not-copied: .*--without quotas\.$/)
+  assert.match(await read('DescribeUserScramCredentials', refused(TOO_OLD)), /^The names of SCRAM users cannot/)
   for (const error of [...FATAL, refused(TIMED_OUT)]) await assert.rejects(read('DescribeAcls', error), error)
 })
 

@@ -78,7 +78,12 @@ test('without the stored states, the lag proves only that all records are finish
       logs[0]!.end = ends[0]
       return lags[Math.min(asked.length, lags.length) - 1] as number | null
     }
-    assert.deepEqual([await read(), asked.length, report.problems], [[expected], readings, []], `${lags} ${ends}`)
+    const problems = expected.endsWith('unknown') ? 1 : 0
+    assert.deepEqual(
+      [await read(), asked.length, report.problems.length],
+      [[expected], readings, problems],
+      `${lags} ${ends}`,
+    )
   }
 })
 
@@ -121,7 +126,7 @@ test('the stored states are replayed, and the lag is asked only for what they do
 test('states are not used if a record is unknown or they are too many, and are read again after a deletion', async () => {
   const unknown = await startWithStates()
   unknown.store({ key: Buffer.from([0, 99]), value: null })
-  assert.deepEqual([await unknown.read(), unknown.report.problems], [['2 unknown'], []])
+  assert.deepEqual([await unknown.read(), unknown.report.problems.length], [['2 unknown'], 1])
   for (const [baseOffset, expected] of [
     [499_999, '4 [6-7]'],
     [500_000, '2 unknown'],
@@ -140,18 +145,15 @@ test('states are not used if a record is unknown or they are too many, and are r
   assert.deepEqual(await read(), ['9 []'])
 })
 
-test('an outage is a problem for groups that may get records again, and a lasting refusal is none', async () => {
+test('an outage and a lasting refusal are problems for groups that may get records again', async () => {
   const groups = [groupOf('g', 'share', 0), groupOf('h', 'share', 0)]
-  for (const [code, expected] of [
-    [ErrorCode.COORDINATOR_NOT_AVAILABLE, ['unproven-offsets h']],
-    [ErrorCode.GROUP_AUTHORIZATION_FAILED, []],
-  ] as const) {
+  for (const code of [ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.GROUP_AUTHORIZATION_FAILED]) {
     const { read, hooks, report } = await startWithStates()
     hooks.lag = () => assert.fail(refused(code))
     assert.deepEqual(await read(groups), ['4 [6-7]', '2 unknown'])
     assert.deepEqual(
       report.problems.map(({ kind, group }) => `${kind} ${group}`),
-      expected,
+      ['unproven-offsets h'],
     )
   }
 })

@@ -37,7 +37,7 @@ async function take(
   return { ...snapshot, ...parts, attempts: lists / 2, ends, problems }
 }
 
-test('offsets of groups are exact only if __consumer_offsets can be read, or there are no groups', async () => {
+test('offsets beside transactions are exact only if __consumer_offsets can be read, or there are no groups', async () => {
   const cases: [exact: boolean, prepare: (cluster: ModelCluster, offsets: ModelLog) => unknown][] = [
     [true, () => {}],
     [false, cluster => cluster.topics.delete(OFFSETS)],
@@ -53,12 +53,16 @@ test('offsets of groups are exact only if __consumer_offsets can be read, or the
   ]
   for (const [at, [isExact, prepare]] of cases.entries()) {
     const cluster = new ModelCluster()
-    fill(cluster.create('t')[0], 'a')
+    const log = cluster.create('t')[0]!
+    begin(log)
+    commit(log)
     consume(cluster, 't')
+    cluster.isKafka4 = true
+    cluster.unstableGroups.add('g')
     prepare(cluster, cluster.create(OFFSETS)[0]!)
     const { hasExactOffsets, written } = await take(cluster, () => (cluster.nowMs += 5000))
-    assert.deepEqual([hasExactOffsets, written], [isExact, ['t-0 0..1']], `case ${at}`)
-    if (at < 8) assert.equal(cluster.fetchedBytes, cluster.topics.get('t')!.logs[0]!.batches[0]!.bytes.length)
+    assert.deepEqual([hasExactOffsets, written], [isExact, ['t-0 0..2']], `case ${at}`)
+    if (at < 8) assert.equal(cluster.fetchedBytes, Buffer.concat(log.batches.map(({ bytes }) => bytes)).length)
   }
 })
 
