@@ -389,7 +389,7 @@ export class Ledger {
       this.#backlogs.get(partition)!.delete(entry)
       this.#seen.finishedCount++
       this.#seen.deadLetterCount++
-    } else this.#noteRetried(entry.stops)
+    } else if (entry.stops.at(-1)!.topic !== position.topic) this.#noteRetried(entry.stops)
     entry.stops.push({ ...position, fault: this.#fault })
     delete entry.passed
     if (!this.#followed.has(position.topic)) this.#open.delete(entry)

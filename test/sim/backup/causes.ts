@@ -50,6 +50,6 @@ function listCauses(cluster: SourceCluster, run: Run): Causes {
     'groups-not-copied': isAnyTroubled,
     'topic-not-copied': problem => wasReplaced(problem) || hidesTopic(problem),
     'configs-not-copied': problem => wasReplaced(problem) || isTroubled(cluster, run, []),
-    'security-not-copied': () => cluster.access.value.describesCluster === false,
+    'security-not-copied': () => cluster.access.value.describesCluster === false || cluster.isOld,
   }
 }

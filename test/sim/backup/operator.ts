@@ -112,7 +112,7 @@ export class Operator {
   async runOnly(episode: Episode): Promise<void> {
     await this.#source.pass(MINUTE_MS, 80)
     await this.#source.settle()
-    if (episode !== 'interruption') expectSuccess(await this.#commands.backUp(), 'of a healthy cluster')
+    if (episode !== 'interruption') this.#expectSuccess(await this.#commands.backUp(), 'of a healthy cluster')
     await this.#episodes[episode]()
   }
 
@@ -272,7 +272,8 @@ export class Operator {
     await this.#world.sleep(this.#random.pick([1000, HOUR_MS]))
     const firstBytes = commands.uploadedBytes
     const second = await commands.backUp()
-    if (!second.kinds?.every(kind => LASTING.includes(kind))) expectSuccess(second, 'after an interruption')
+    const kinds = second.kinds?.filter(kind => !LASTING.includes(kind)) ?? []
+    this.#expectSuccess({ ...second, kinds }, 'after an interruption')
     const repeatedBytes = commands.uploadedBytes - this.#cluster.bytes
     this.#world.count('check: interrupted backup continued', `${repeatedBytes} of ${firstBytes} bytes again`)
     if (repeatedBytes > firstBytes / 2)
@@ -298,9 +299,9 @@ export class Operator {
       this.#world.count('check: chain repaired')
 
     const first = await this.#backUp(commands.auditor.hasDamage ? { ...flags, isFull: true } : flags)
-    if (first.status !== 'status 4') expectSuccess(first, 'after the faults')
+    if (first.status !== 'status 4') this.#expectSuccess(first, 'after the faults')
     if (this.#random.below(6) === 0 && !hasGaps) await this.#fillWithExpired()
-    else expectSuccess(await this.#backUp({ ...flags, keep: KEEP_DAY }), 'of a healthy cluster')
+    else this.#expectSuccess(await this.#backUp({ ...flags, keep: KEEP_DAY }), 'of a healthy cluster')
   }
 
   async #fillWithExpired(): Promise<void> {
@@ -309,15 +310,23 @@ export class Operator {
     await this.#source.settle()
     // Two more copies make sure that the expired backups take more room than the next one needs.
     for (let count = 0; count < 2; count++)
-      expectSuccess(await commands.backUp({ isFull: true }), 'of a healthy cluster')
+      this.#expectSuccess(await commands.backUp({ isFull: true }), 'of a healthy cluster')
     await this.#source.pass(2 * DAY_MS, 10)
     await this.#source.settle()
     commands.capacityBytes = commands.usedBytes + this.#random.pick([0, 200])
     this.#world.count('check: store full of expired backups', `${commands.usedBytes} bytes`)
-    expectSuccess(await commands.backUp({ keep: KEEP_DAY }), 'into a store full of expired ones')
+    this.#expectSuccess(await commands.backUp({ keep: KEEP_DAY }), 'into a store full of expired ones')
   }
-}
 
-function expectSuccess({ status, text }: Result, when: string): void {
-  if (status !== 'status 0') throw new Violation('liveness', `a backup ${when}: ${status}: ${text}`)
+  /**
+   * Status 0 needs Read on the internal topics, which some users never get, and brokers that can list their quotas.
+   * `expectCauses` judges those problems.
+   */
+  #expectSuccess({ status, text, kinds }: Result, when: string): void {
+    const { showsInternalTopics, isOld } = this.#cluster
+    const isExpected = (kind: string) =>
+      (kind === 'unproven-offsets' && !showsInternalTopics) || (kind === 'security-not-copied' && isOld)
+    if (status === 'status 0' || (status === 'status 4' && kinds!.every(isExpected))) return
+    throw new Violation('liveness', `a backup ${when}: ${status}: ${text}`)
+  }
 }

@@ -195,3 +195,10 @@ test('a result shows that a topic has retries, unless a crash may have redeliver
   const isSilentAfter = (key: string) => ledger.finish(key, 2) && ledger.isInSilentTopic(ledger.retries.at(-1)!)
   assert.deepEqual([isSilentAfter('a'), isSilentAfter('b')], [true, false])
 })
+
+test('a write that the producer has repeated does not show that a topic has retries', () => {
+  const ledger = ledgerOf('a')
+  ledger.follow('dead')
+  for (const offset of [0, 1]) ledger.handOver('a', at('dead', offset))
+  assert.equal(ledger.isInSilentTopic(ledger.retries[0]!), true)
+})

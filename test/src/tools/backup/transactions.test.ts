@@ -1,12 +1,13 @@
 /** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startCluster } from '#src/index.js'
+import { startBroker, startCluster } from '#src/index.js'
 import { backUp } from '#src/tools/backup/back-up.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'
 import { MemoryStore } from '../../../support/stores/memory-store.js'
 import { setTransactionVersion } from '../../../support/transaction-version.js'
 import { startProducer } from '../../../support/transactional-producer.js'
+import { commandsFor } from '../../cli/admin/run.js'
 import { DEFAULTS } from './model-cluster.js'
 import { savedRecords } from './saved-records.js'
 
@@ -52,3 +53,25 @@ for (const version of [0, 2] as const) {
     }
   })
 }
+
+test('without Read on __consumer_offsets, a backup has a problem only while offsets are being committed', async context => {
+  const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'allow.everyone.if.no.acl.found': true }
+  await using kafka = await startBroker({ topics: ['in', 'out'], options })
+  await kafka.produce('in', ['a', 'b'])
+  const producer = await startProducer(() => kafka.brokers, 'step', 2)
+  const process = async (offset: number) => {
+    await producer.send('out', 0, ['result'])
+    await producer.sendOffset('step', 'in', 0, offset)
+  }
+  await process(1)
+  await producer.end(true)
+  await process(2)
+  await commandsFor(kafka).ok('acls create --principal other --operation read --topic __consumer_offsets')
+  const client = await clientFor(context, kafka.bootstrapServers)
+  const kinds = async () => (await backUp(client, new MemoryStore(), DEFAULTS)).problems.map(({ kind }) => kind)
+
+  assert.ok((await kinds()).includes('unproven-offsets'))
+  await producer.end(true)
+  await kafka.consumed('step', { timeout: '30s' })
+  assert.ok(!(await kinds()).includes('unproven-offsets'))
+})
