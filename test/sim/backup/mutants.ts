@@ -149,7 +149,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'takes the offsets of the coordinators for exact',
     breaks: 'pipelines',
     episode: 'single',
-    seed: 1,
+    seed: 135,
     edits: [{ file: 'src/tools/backup/source/snapshot.js', find: 'this.#savesGroups && !isReplayed', put: 'false' }],
   },
   {

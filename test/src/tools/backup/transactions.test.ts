@@ -1,6 +1,7 @@
 /** snapshot.test.ts has the rare orders of events. This checks that real brokers behave as its model does. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker, startCluster } from '#src/index.js'
 import { backUp } from '#src/tools/backup/back-up.js'
 import { clientFor } from '../../../support/clients/kafka-client.js'

@@ -391,6 +391,21 @@ test('a share group without lag has finished what the mirror had seen before it 
   assert.deepEqual(await offsetsWithLag(-1), [1])
 })
 
+test('a checkpoint names a share group that may have finished only some records after its start offset', async () => {
+  const { source, take } = await setUp(new Models('a b c'))
+  source.on.ListGroups = () => ({ errorCode: 0, groups: [{ groupId: 's', groupType: 'Share' }] })
+  const namedWithLag = async (lag: number) => {
+    const partitions = [{ errorCode: 0, partitionIndex: 0, startOffset: 1, lag }]
+    source.on.DescribeShareGroupOffsets = () => ({
+      groups: [{ errorCode: 0, topics: [{ topicName: 't', partitions }] }],
+    })
+    return (await take()).unprovenShareGroups
+  }
+  const [all, some] = [await namedWithLag(0), await namedWithLag(1)]
+  const [none, unknown] = [await namedWithLag(2), await namedWithLag(-1)]
+  assert.deepEqual({ all, some, none, unknown }, { all: [], some: ['s'], none: [], unknown: ['s'] })
+})
+
 /** Takes checkpoints until the partitions of topic 'u' are idle. Topic 't' stays busy, because it had a transaction. */
 async function setUpIdle(partitions = 1) {
   const models = new Models('+a COMMIT')

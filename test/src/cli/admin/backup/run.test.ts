@@ -203,7 +203,7 @@ test('what the user may not read is named, and schemas then come from their regi
   const partial = await saved(folder)
   assert.deepEqual(
     [partial.records, partial.groups[0]!.id, partial.hasExactOffsets],
-    [{ 'open-0': ['0:a'] }, 'readers', false],
+    [{ 'open-0': ['0:a'] }, 'readers', true],
   )
 
   const registry = `--registry ${kafka.registryUrl}`
