@@ -408,7 +408,7 @@ export class Ledger {
     }
   }
 
-  /** Learns that the last topic of a record is a retry topic, unless an earlier copy may explain the record's progress. */
+  /** Learns that a record's last topic is a retry topic, unless an earlier copy may explain its progress. */
   #noteRetried(stops: readonly Stop[]): void {
     const [last, previous] = [stops.at(-1)!, stops.at(-2)!]
     const isOnlyCopy = previous.topic !== last.topic || previous.commit !== undefined
