@@ -309,8 +309,10 @@ export class ProducerState {
     return this.#entries.get(producerId)
   }
 
+  /** Sorted by id, because the order of the entries depends on the clock. */
   activeProducers(): ActiveProducer[] {
-    return [...this.#entries.values()].map(entry => ({
+    const entries = [...this.#entries.values()].sort((left, right) => left.producerId - right.producerId)
+    return entries.map(entry => ({
       producerId: entry.producerId,
       producerEpoch: entry.epoch,
       lastSequence: entry.lastSequence,

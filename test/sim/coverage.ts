@@ -66,6 +66,7 @@ export const WANTED: readonly string[] = [
   'sectors stored out of order',
   ...['grown', 'part reused', 'last part used', 'append too large for it'].map(what => `journal: ${what}`),
   'journal: segment needs the replay',
+  'journal: checked for its removal',
   'journal: removed for lack of space',
   'write-back failed without a descriptor',
   'disk error',

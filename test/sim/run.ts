@@ -217,6 +217,7 @@ class Phases {
       await Promise.all(this.#running)
       world.note('sim', 'final checks')
       await this.#finalChecks()
+      await world.journals.expectRemoval(director.clock)
       await this.#drill()
       if (plan.damage !== null && world.nodes.length === 1) await new BadSector(world, director).run()
       if (world.nodes.some(({ ioMode }) => ioMode === 'queued')) world.coverage.countCombination()

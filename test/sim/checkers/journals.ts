@@ -1,3 +1,4 @@
+import type { Millis } from '#src/runtime/ports.js'
 import { folderOf, journalName, logSuffix, nameOf } from '#storage/file-names.js'
 import { entriesOf, scanFrames } from '#storage/journal/frame.js'
 import { type Replay, replayJournal } from '#storage/journal/replay.js'
@@ -17,6 +18,8 @@ const PARTS_MAX = 15
 const ENTRY_SHARE_MAX = 1 / 32
 /** A node learns late that its disk is nearly full. It has then begun one frame, and has collected the next. */
 const LATE_FRAMES_MAX = 2
+/** With a round of tidying every second, a journal that gets no entries is gone after three rounds. */
+const IDLE_MS_MAX = 10_000
 
 /**
  * After a power failure, some records are only in a journal until their node starts again. The other checkers cannot
@@ -31,6 +34,7 @@ export class JournalChecker {
   readonly #awaited = new Map<number, Set<string>>()
   /** Where the last write to each journal began, by `<node> <path>`. */
   readonly #positions = new Map<string, number>()
+  readonly #writtenAt = new Map<string, Millis>()
   readonly #sizes = new Map<string, number>()
   /** How many frames with records have extended each journal since its disk is nearly full, by the same keys. */
   readonly #lateFrames = new Map<string, number>()
@@ -84,6 +88,29 @@ export class JournalChecker {
     this.#world.fail(new Violation(`a replay is a stream: node ${id} reads ${bytes} bytes of its journal at once`))
   }
 
+  /** Call this when the faults and the clients have ended. An idle journal stays only if a deleted log still keeps it. */
+  async expectRemoval(clock: { sleep(ms: Millis): Promise<void> }): Promise<void> {
+    const { nodes, plan, scheduler, coverage } = this.#world
+    const isTidiedSoon = ['log.flush.offset.checkpoint.interval.ms', 'log.initial.task.delay.ms'].every(
+      name => Number(plan.options.get(name)) <= 1000,
+    )
+    if (!isTidiedSoon || !plan.isFlushed) return
+    const listJournals = () =>
+      nodes
+        .filter(node => node.isHealthy && !node.hadDiskFault && node.failedDirectories.size === 0)
+        .flatMap(({ id, disk, config }) =>
+          config.node.logDirs.flatMap(path =>
+            disk.exists(`${path}/${journalName}`) ? `${id} ${path}/${journalName}` : [],
+          ),
+        )
+    const startedAt = scheduler.now
+    while (listJournals().length > 0 && scheduler.now < startedAt + IDLE_MS_MAX) await clock.sleep(500)
+    const idle = listJournals().find(key => (this.#writtenAt.get(key) ?? 0) <= startedAt)
+    if (idle !== undefined)
+      throw new Violation(`the end of a log releases its entries: node ${idle} is idle, but stays`)
+    coverage.count('journal: checked for its removal')
+  }
+
   /** Whether the files of a node lack records that the other checkers already count. */
   awaitsReplay(nodeId: number): boolean {
     return (this.#awaited.get(nodeId)?.size ?? 0) > 0
@@ -109,6 +136,7 @@ export class JournalChecker {
     const key = `${node.id} ${path}`
     const sizeBefore = position === 0 ? 0 : (this.#sizes.get(key) ?? 0)
     this.#sizes.set(key, node.disk.fileSize(path))
+    this.#writtenAt.set(key, this.#world.scheduler.now)
     if (!node.isCramped && !node.mood.hasLittleSpace) return void this.#lateFrames.delete(key)
     if (position + bytes.length <= sizeBefore) return
     const read = (at: number, length: number) => bytes.subarray(at, at + length)

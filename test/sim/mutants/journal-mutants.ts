@@ -92,9 +92,9 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'journal: keeps the entries of a deleted log',
-    seed: 2,
+    seed: 5,
     file: 'storage/log/log-journal.js',
-    find: 'this.end();',
+    find: 'environment.io.whenWritten(place.path).then(settle, () => { });',
     put: '',
     nodes: 3,
     sync: true,
