@@ -158,7 +158,7 @@ const TABLE: readonly (Runbook & { readonly ids: readonly Incident[] })[] = [
       'Start every node that has a replica. If one has the records intact, the repair needs nothing else.',
       "Otherwise, if you have a copy of the segment's `.log` file, stop the node, put the file back, and start it.",
       "Without a copy, run the doctor's `ottla cluster give-up-damaged`. Only the damaged records are lost, and " +
-        'consumers continue. If one flipped bit would explain the damage, the command offers that guess instead.',
+        'consumers continue. If one flipped bit would explain the damage, the command shows it, and `--flip-bit` applies it.',
       'Check the disk and the memory of that machine.',
     ],
     details: ['Data corruption', 'docs/operate/corruption.md'],
