@@ -212,6 +212,7 @@ export class BrokerRole {
       image: this.#image,
       config: options,
       timeoutMs: config.get('request.timeout.ms'),
+      isSeeding: ports.isSeeding,
     })
   }
 

@@ -37,6 +37,8 @@ export interface BrokerPorts {
   readonly logger: Logger
   /** A hook that can inspect and modify client requests. Only nodes with test controls have one. */
   readonly tap?: RequestTap
+  /** True until the node has applied its seed. Until then, no client gets a topic created automatically. */
+  readonly isSeeding?: () => boolean
   /** Called for group rebalances, so that the test controls can trace them. */
   readonly onRebalance?: RebalanceListener
   /** Lets the test controls keep the ids of topics across a reset. */

@@ -113,6 +113,7 @@ export interface TopicMakerParts {
   readonly config: () => BrokerConfig
   /** How long to wait for the controller. */
   readonly timeoutMs: Millis
+  readonly isSeeding?: (() => boolean) | undefined
 }
 
 /** Creates missing topics on demand: internal topics for coordinators, and auto-created topics for clients. */
@@ -154,6 +155,9 @@ export class TopicMaker {
    * resolves when this node's image has that topic, or rejects with ApiError.
    */
   autoCreate(names: readonly string[], client: TopicClient): ReadonlyMap<string, Promise<void>> {
+    // A seed changes no topic that exists, so a client that was waiting for this node must not get ahead of it.
+    if (this.#parts.isSeeding?.() === true)
+      return new Map(names.map(name => [name, Promise.reject(new ApiError(ErrorCode.REQUEST_TIMED_OUT))]))
     const config = this.#parts.config()
     const topicOf = (name: string) =>
       INTERNAL_TOPICS.includes(name) ? internalTopic(name, config, this.systemFactor) : userTopic(name, config)

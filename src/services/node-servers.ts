@@ -20,9 +20,13 @@ export class NodeServers {
   #registry: RegistryServer | null = null
   #registryUrl: string | null = null
   #console: HttpServer | null = null
+  #isReady = false
 
   /** Pass this as the node's `onRun` hook, which is called when the node starts or stops. */
   readonly onRun = (broker: Broker): void => this.#registry?.onRun(broker)
+
+  /** Pass this as the node's port `isSeeding`. */
+  readonly isSeeding = (): boolean => !this.#isReady
 
   get urls() {
     const httpUrl = this.#monitoring?.url ?? null
@@ -51,6 +55,7 @@ export class NodeServers {
 
   /** Call this when the node has started and has applied its seed. */
   ready(): void {
+    this.#isReady = true
     this.#monitoring?.ready()
   }
 

@@ -112,7 +112,8 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     const config = configOf(options, seed, options.dataDirectory ?? temporary!.path, security, store)
     expectRegistry(seed, config)
     const keepsAlive = options.keepAlive ?? !isInTestRunner()
-    const ports = portsForData({ ...embeddedPorts(keepsAlive), logger, onRun: servers.onRun }, config, temporary?.path)
+    const { onRun, isSeeding } = servers
+    const ports = portsForData({ ...embeddedPorts(keepsAlive), logger, onRun, isSeeding }, config, temporary?.path)
     const schemas = { registry: servers.registry, usesSubjects: seed.schemas !== null }
     const temporaryStore = store.temporaryPath
     const { clock, transientErrors } = options

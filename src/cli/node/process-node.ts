@@ -38,7 +38,7 @@ export interface ProcessNode {
 /** Creates the node and starts its HTTP servers, without changing any file. Optional parts are loaded on demand. */
 export async function openNode(config: BrokerConfig, given: BrokerPorts, choices: NodeChoices): Promise<ProcessNode> {
   const servers = new NodeServers()
-  const ports = { ...given, onRun: servers.onRun }
+  const ports = { ...given, onRun: servers.onRun, ...(choices.seed !== undefined && { isSeeding: servers.isSeeding }) }
   const seed = choices.seed === undefined ? null : await readSeed(choices.seed, config)
   const schemas = { registry: servers.registry, usesSubjects: seed?.schemas != null }
   const controlled = await controlledNode(config, ports, choices, schemas)

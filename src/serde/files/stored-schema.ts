@@ -19,12 +19,16 @@ const HASH_LENGTH = 8
 const NOTHING = new Uint8Array(0)
 const hashes = new WeakMap<ParsedSchema, string>()
 
+/** Returns a text that is the same for all ways of writing a schema. */
+export function normalTextOf(schema: ParsedSchema): string {
+  return unlessInvalid(() => schema.normalized()) ?? schema.text
+}
+
 /** Returns a short hash of a schema. An import uses it to check that an id still means the same schema. */
 export function hashSchema(schema: ParsedSchema): string {
   let hash = hashes.get(schema)
   if (hash === undefined) {
-    const text = unlessInvalid(() => schema.normalized()) ?? schema.text
-    hash = createHash('sha256').update(text).digest('hex').slice(0, HASH_LENGTH)
+    hash = createHash('sha256').update(normalTextOf(schema)).digest('hex').slice(0, HASH_LENGTH)
     hashes.set(schema, hash)
   }
   return hash

@@ -3,6 +3,7 @@
 import { HttpError } from '../../../base/http.js'
 import { listed, type Place, suggestion } from '../../../base/place.js'
 import { COMPATIBILITY_LEVELS } from '../../../config/broker-options/registry.js'
+import { normalTextOf } from '../../../serde/files/stored-schema.js'
 import type { ResolvedReference } from '../../../serde/formats/format.js'
 import { readInherited, writeLevel } from '../../../serde/registry/levels.js'
 import { findSchema, findVersion, register, registerSchema } from '../../../serde/registry/register.js'
@@ -118,7 +119,8 @@ export async function registerSubjects(
     const command = ['schemas', 'level', subject, '--set', `${level}`, ...address]
     if (!hasLevel) history.report(place, 'the subject keeps its compatibility level, and gets no new version', command)
     for (const version of versions) {
-      const mark = markOf('schema', subject, version.file.text, ...version.file.references.map(({ text }) => text))
+      const { schema, references } = version.file
+      const mark = markOf('schema', subject, normalTextOf(schema), ...references.map(({ text }) => text))
       const isOld = history.has(mark)
       const found = await refusedAt(version.place, lookUp(version, hasLevel && !isOld))
       if (found !== null || isOld) marks.push(mark)

@@ -66,6 +66,7 @@ export async function applySeed(
       const cluster = { name: '', config, place: seed.place }
       return await createConfigs(operation, history, [ResourceType.BROKER, cluster], mode, isEmpty)
     }
+    const absent = absentTopics(operation, seed)
     // A topic that differs from the seed may refuse or expire the seed's records, so they wait until it fits.
     const unfit = new Set(topics.filter(topic => !compareTopic(operation, history, topic)).map(({ name }) => name))
     const findMissing = (inputs: readonly TopicRecords[]) =>
@@ -87,6 +88,8 @@ export async function applySeed(
     await createAllConfigs('apply')
     await applyAccess(operation, history, seed)
     const created = await applyTopics(operation, absentTopics(operation, seed))
+    // A client may have created a topic meanwhile, through a node that has no seed.
+    for (const topic of absent) if (!created.has(topic.name)) compareTopic(operation, history, topic)
 
     // Recheck which records the pre-existing topics lack. Since the first check, another node may have written them.
     const stillMissing = await findMissing(missing.filter(({ topic }) => !created.has(topic)))

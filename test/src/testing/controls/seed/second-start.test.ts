@@ -93,6 +93,13 @@ test('a deleted schema version does not become the latest again', async t => {
   assert.match(kafka.reports.join(), /schemas\.s\[1\].*ottla schemas register s FILE --registry http/)
 })
 
+test('a deleted schema stays deleted if the seed only writes it differently', async t => {
+  const schemas = { s: { type: 'record', name: 'P', fields: [{ name: 'id', type: 'long' }] } }
+  const reordered = { s: { fields: [{ type: 'long', name: 'id' }], name: 'P', type: 'record' } }
+  const kafka = await restarted(t, { schemas }, ['schemas delete s -y'], { schemas: reordered })
+  assert.match(kafka.reports.join(), /schemas\.s: not created/)
+})
+
 test('a subject keeps its compatibility level, and a version that needs another one waits for it', async t => {
   const edited = { schemas: { s: { versions: ['"int"', '"string"'], compatibility: 'NONE' } } }
   const kafka = await restarted(t, { schemas: { s: '"int"' } }, [], edited)
