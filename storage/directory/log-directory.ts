@@ -532,6 +532,11 @@ export class LogDirectory {
     this.#environment.journal.tidy()
   }
 
+  /** Lets the journal give its space back if the disk has filled up, or take more again. */
+  watchSpace(): void {
+    this.#environment.journal.watchSpace()
+  }
+
   /** Writes the recovery points of all logs. Resolves when the file is durable. */
   checkpointRecoveryPoints(): Promise<void> {
     const write = () => this.#checkpoints.writeRecoveryPointsAsync(this.#logs)

@@ -147,7 +147,7 @@ export class Journal {
   /** Call this for each append to any log of the directory. */
   noteAppended(bytes: number): void {
     this.#unmeasuredBytes += bytes
-    if (this.#unmeasuredBytes >= Math.min(UNMEASURED_BYTES_MAX, this.#partBytes)) this.#watchSpace()
+    if (this.#unmeasuredBytes >= Math.min(UNMEASURED_BYTES_MAX, this.#partBytes)) this.watchSpace()
   }
 
   /** Durably voids all entries of a segment. In inline mode, that is done on return, and the result is null. */
@@ -173,7 +173,6 @@ export class Journal {
 
   /** Has all logs sync, so that no entry gets old. Removes the file if it was not used since the last call. */
   tidy(): void {
-    this.#watchSpace()
     if (this.#file.size < 0 || this.#failure !== null) return
     this.#tidies++
     if (this.#entries === this.#entriesAtTidy) this.#removeIfUnused()
@@ -181,7 +180,8 @@ export class Journal {
     this.#parts.checkpoint(Infinity)
   }
 
-  #watchSpace(): void {
+  /** Call this often, because other programs may fill the disk too. */
+  watchSpace(): void {
     this.#unmeasuredBytes = 0
     // Without a file, the journal has no space to give back, and it measures again before it takes any.
     if (this.#file.size >= 0 || this.#partBytes < this.#partBytesMax || this.isShortOfSpace) void this.#measure()

@@ -22,6 +22,7 @@ import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { estimateBytes, FetchPass, startLoad } from './fetch-pass.js'
 import {
+  dropEmptyBatches,
   type FetchParameters,
   isConsumer,
   isOnOlderSegment,
@@ -388,7 +389,8 @@ export class FetchHandler {
     const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
     if (isConsumer(operation.parameters.replicaId)) {
       for (const asked of partitions) {
-        if (this.#needsOwnBuffer(asked, rangeBytesMin, now)) this.#readChecked(operation, asked, buffers, now)
+        if (this.#needsOwnBuffer(operation, asked, rangeBytesMin, now))
+          this.#readChecked(operation, asked, buffers, now)
       }
     }
     const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
@@ -409,11 +411,13 @@ export class FetchHandler {
    * Whether a consumer's records must be read before the response is laid out, because only their check tells how many
    * bytes are sent. Small records that end with a whole batch are checked inside the response instead.
    */
-  #needsOwnBuffer(asked: FetchPartition, rangeBytesMin: number, now: Millis): boolean {
+  #needsOwnBuffer({ parameters }: FetchOperation, asked: FetchPartition, rangeBytesMin: number, now: Millis): boolean {
     const { bytes, log, location } = asked
     if (bytes === 0 || asked.checked !== null || asked.load !== null || asked.remote !== null) return false
     if (bytes >= rangeBytesMin) return !this.#fresh.includes(log!, location!.firstBatchOffset, now)
-    return asked.mayBeCut || bytes > UNSPLIT_BYTES_MAX
+    if (asked.mayBeCut || bytes > UNSPLIT_BYTES_MAX) return true
+    const mayLoseBatches = parameters.skipsEmpty && log!.config.cleanupPolicy.compact
+    return mayLoseBatches && !this.#fresh.includes(log!, location!.firstBatchOffset, now)
   }
 
   /** Reads a partition's records into a new entry of `buffers`, and keeps only their whole, intact batches. */
@@ -423,6 +427,7 @@ export class FetchHandler {
     buffers.push(target)
     try {
       asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true, now)
+      if (operation.parameters.skipsEmpty) asked.bytes = dropEmptyBatches(target, asked.bytes)
       asked.checked = target.subarray(0, asked.bytes)
     } catch (error) {
       this.#withdraw(operation, asked, error)

@@ -1,8 +1,9 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
+import { BATCH_HEADER_BYTES, sizeInBytes } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import { readLocation } from '#storage/log/reader.js'
+import { hasNoRecords } from '#storage/segment/any-batch.js'
 import { deletionNotesFor } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
 import { apiError, errorCodeOf } from '../replication-error.js'
@@ -125,6 +126,18 @@ export function isEmptyEnd({ skipsEmpty }: Pick<FetchParameters, 'skipsEmpty'>, 
   return skipsEmpty && bytes === BATCH_HEADER_BYTES
 }
 
+/** Removes the empty batches after the first batch of `buffer[0, bytes)`, and returns the size of what is left. */
+export function dropEmptyBatches(buffer: Buffer, bytes: number): number {
+  let end = 0
+  for (let at = 0, size = 0; at < bytes; at += size) {
+    size = sizeInBytes(buffer, at)
+    if (at > 0 && hasNoRecords(buffer, at)) continue
+    if (end < at) buffer.copyWithin(end, at, at + size)
+    end += size
+  }
+  return end
+}
+
 /** Whether all located records are known to lie before `offset`. May throw ColdRead. */
 export function endsBefore(log: PartitionLog, location: ReadLocation, offset: number): boolean {
   return location.firstBatchOffset < offset && log.offsetBehind(location) <= offset
@@ -178,8 +191,8 @@ export interface FetchParameters {
   /** Whether only the leader may serve the fetch. True for followers and for consumers that predate KIP-392. */
   readonly onlyLeader: boolean
   /**
-   * Whether the response must begin with a batch that has records. kafkajs advances only by records, so it would fetch
-   * the same empty batches for ever. Clients of later versions advance by batch headers, and get every batch.
+   * Whether the response leaves out empty batches. kafkajs advances only by records, so it would fetch them for ever,
+   * and kafka-go panics at two in a row. Clients of later versions advance by batch headers, and get every batch.
    */
   readonly skipsEmpty: boolean
   /** The consumer's rack, used to choose the nearest replica (KIP-392); '' if not applicable. */

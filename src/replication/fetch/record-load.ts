@@ -9,7 +9,14 @@ import type { Millis } from '../../runtime/ports.js'
 import type { Reservation } from '../../runtime/request-buffers.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'
-import { endsBefore, type FetchParameters, isConsumer, isEmptyEnd, readBound } from './fetch-reading.js'
+import {
+  dropEmptyBatches,
+  endsBefore,
+  type FetchParameters,
+  isConsumer,
+  isEmptyEnd,
+  readBound,
+} from './fetch-reading.js'
 
 export type FetchLoad = RecordLoad | RemoteRead
 
@@ -95,6 +102,7 @@ export class RecordLoad {
       }
       const mustCheck = !this.isPrefetched && isConsumer(this.request.parameters.replicaId)
       this.bytes = mustCheck ? log.countIntactBytes(location, this.buffer!, 0) : location.length
+      if (mustCheck && this.request.parameters.skipsEmpty) this.bytes = dropEmptyBatches(this.buffer!, this.bytes)
     } catch (error) {
       // Ignore the error if the log has changed during the read. The fetch then reads the log again.
       if (this.#isIntact) this.error = error

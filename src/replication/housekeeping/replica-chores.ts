@@ -90,7 +90,11 @@ function createCheckpointChores(
       name: 'resume point checkpoint',
       initialDelayMs: RESUME_POINT_MS,
       intervalMs: () => RESUME_POINT_MS,
-      run: () => directory.checkpointResumePoints(),
+      run: () => {
+        // The journal shares this timer, so that an idle node wakes up no more often.
+        if (directory.offline === null) directory.watchSpace()
+        return directory.checkpointResumePoints()
+      },
     },
     {
       name: 'log start offset checkpoint',

@@ -23,10 +23,11 @@ import type { ScannedBatch, Visit } from '../../segment/header-scan.js'
 import type { Segment } from '../../segment/segment.js'
 import type { LogState } from '../log-state.js'
 
-/** Returns the state with which a replay begins: `snapshot`, or else an empty state at the first local batch. */
+/** Returns the state with which a replay begins: `snapshot`, or else an empty state at the first local segment. */
 export function startReplay(log: LogState, snapshot: ProducerState | null): ProducerState {
+  // Do not skip to the log start offset, because a producer may still retry a batch that was deleted meanwhile.
   const { baseOffset } = log.segments[0]!
-  const producers = snapshot ?? new ProducerState(log.localStartOffset)
+  const producers = snapshot ?? new ProducerState(baseOffset)
   // If an earlier compaction has passed the remote records, it has removed the aborted ones among them.
   const needsSnapshot = log.hasRemotePart && log.integrity.purgedBelow <= baseOffset
   producers.isPartial = needsSnapshot && (snapshot === null || snapshot.endOffset < baseOffset)

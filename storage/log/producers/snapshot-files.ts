@@ -128,7 +128,7 @@ export class SnapshotFiles {
 
   /** Writes an unsynced snapshot of the producer state at `offset`, unless one exists or the state is partial. */
   take(offset: number): void {
-    const last = this.newest ?? this.#log.logStartOffset
+    const last = this.newest ?? this.#log.segments[0]!.baseOffset
     if (offset <= last || this.#log.producers.isPartial) return
     this.store(offset, this.#log.producers)
   }

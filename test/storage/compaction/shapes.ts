@@ -44,6 +44,16 @@ export const SHAPES = {
       write(log, ['a=kept'])
     },
   },
+  'empty batches between records': {
+    values: ['first', 'second', 'third'],
+    fill(log) {
+      write(log, ['b=first'])
+      writeFromProducers(log, 2)
+      write(log, ['c=second'])
+      writeFromProducers(log, 2)
+      write(log, ['a=third'])
+    },
+  },
   'several segments of empty batches': {
     values: [],
     fill(log) {

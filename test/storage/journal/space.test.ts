@@ -71,11 +71,20 @@ for (const mode of ['inline', 'adaptive'] as const) {
     assert.equal(journalBytes(), 0)
   })
 
+  test(`${mode}: an idle journal gives its space back when another program fills the disk`, async t => {
+    const { room, journalBytes, directory, write } = await busyRig(t, mode, 2 ** 40)
+    await write(10)
+    room.bytes = 8 * MIB
+    directory.watchSpace()
+    await settle()
+    assert.equal(journalBytes(), 0)
+  })
+
   test(`${mode}: the journal is used again when there is space again`, async t => {
     const { room, directory, write } = await busyRig(t, mode, 8 * MIB)
     assert.equal(await write(5), 0)
     room.bytes = 2 ** 40
-    directory.tidyJournal()
+    directory.watchSpace()
     await settle()
     assert.ok((await write(5)) > 0)
   })

@@ -234,6 +234,29 @@ test('producers and aborted transactions are told anew', async () => {
   assert.equal(next.log.lastStableOffset(100), 6)
 })
 
+for (const stop of ['a clean stop', 'a kill'])
+  test(`the retry of a deleted batch is a duplicate after ${stop}`, async () => {
+    const { log, directory, disk } = rig(config)
+    const retried = () => batchOf({ producerId: 1, producerEpoch: 0, baseSequence: 0 })
+    append(log, retried())
+    log.advanceStart(1)
+    await log.sync()
+    directory.checkpoint()
+    if (stop === 'a clean stop') await directory.close(1, () => 1)
+    const next = rig(config, disk.killed()).log
+    assert.deepEqual([next.logStartOffset, append(next, retried()).isDuplicate], [1, true])
+  })
+
+test('the retry of a deleted batch is a duplicate after retention has removed its segment', async () => {
+  const { log, directory, disk } = rig(config)
+  const retried = () => batchOf({ producerId: 1, producerEpoch: 0, baseSequence: 0 })
+  append(log, retried())
+  log.advanceStart(1)
+  assert.equal(log.deleteOldSegments(startMs, 1).length, 1)
+  await directory.close(1, () => 1)
+  assert.equal(append(rig(config, disk).log, retried()).isDuplicate, true)
+})
+
 test('a damaged snapshot is passed over', async () => {
   let now = rig(config)
   put(now.log, ['a'], { producerId: 1, producerEpoch: 0, baseSequence: 0 })

@@ -86,6 +86,19 @@ for (const [name, shape] of Object.entries(SHAPES)) {
   }
 }
 
+for (const [how, isCold] of Object.entries({ cached: false, cold: true }))
+  for (const [version, batches] of [[KAFKAJS_VERSION, [0, 3, 6]] as const, [12, [0, 1, 2, 3, 4, 5, 6]] as const])
+    test(`Fetch ${version} of a ${how} log gets the batches ${batches} if 1, 2, 4 and 5 are empty`, async () => {
+      const { fetch, stalling } = await brokerWith(SHAPES['empty batches between records'], isCold)
+      stalling.isCold = isCold
+      const [found] = await fetch([{ offset: 0, maxBytes: 100_000 }], { version })
+      assert.deepEqual(found!.batches, batches)
+      assert.deepEqual(
+        found!.records.map(({ value }) => value),
+        ['first', 'second', 'third'],
+      )
+    })
+
 /** Offsets 0 to 6 are empty batches, in four segments. */
 const ONLY_EMPTY = SHAPES['several segments of empty batches']
 
