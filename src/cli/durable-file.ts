@@ -51,8 +51,9 @@ export function writeDurableFile(given: string, text: string, kind: EntryKind | 
  */
 function appendToStream(path: string, text: string): boolean {
   const stats = fs.statSync(path, { bigint: true, throwIfNoEntry: false })
+  if (!stats?.isFile()) expectPassedOn(path)
   // A second descriptor of a file would have its own position, and a socket cannot be opened again.
-  const descriptor = stats?.isFile() || stats?.isSocket() ? findWriter(stats) : undefined
+  const descriptor = stats?.isFile() || stats?.isSocket() ? findDescriptors(stats).find(isWritable) : undefined
   if (descriptor !== undefined) {
     writeWhole(descriptor, Buffer.from(text))
     if (stats!.isFile()) syncOpenFile(descriptor)
@@ -61,17 +62,40 @@ function appendToStream(path: string, text: string): boolean {
   return true
 }
 
-/** Finds a descriptor with which this process can write to a file. */
-function findWriter({ dev, ino }: fs.BigIntStats): number | undefined {
-  return (fs.existsSync('/dev/fd') ? fs.readdirSync('/dev/fd').map(Number) : [1, 2]).find(descriptor => {
+/**
+ * Throws if a path such as /dev/fd/7 names one of the runtime's own descriptors, because writing to those crashes it.
+ * Node.js hides which descriptors were inherited. But its own either refuse writes, or are pipes that it also reads.
+ */
+function expectPassedOn(path: string): void {
+  const descriptor = Number(/^\/(?:dev|proc\/self)\/fd\/(\d+)$/.exec(resolve(path))?.[1] ?? 0)
+  if (descriptor <= 2) return
+  const isOwnPipe = () =>
+    process.platform === 'linux' &&
+    fs.readlinkSync(path).startsWith('pipe:') &&
+    !findDescriptors(fs.statSync(path, { bigint: true })).every(isWritable)
+  if (!isWritable(descriptor) || isOwnPipe())
+    throw new Error(`${path} was not opened for writing when this command started`)
+}
+
+/** Lists the descriptors with which this process has opened a file. */
+function findDescriptors({ dev, ino }: fs.BigIntStats): number[] {
+  return (fs.existsSync('/dev/fd') ? fs.readdirSync('/dev/fd').map(Number) : [1, 2]).filter(descriptor => {
     try {
       const open = fs.fstatSync(descriptor, { bigint: true })
-      return open.dev === dev && open.ino === ino && fs.writeSync(descriptor, '') === 0
+      return open.dev === dev && open.ino === ino
     } catch {
-      // The descriptor is closed, or open only for reading.
+      // The descriptor is closed.
       return false
     }
   })
+}
+
+function isWritable(descriptor: number): boolean {
+  try {
+    return fs.writeSync(descriptor, '') === 0
+  } catch {
+    return false
+  }
 }
 
 /** Removes a file, if it exists. */

@@ -167,3 +167,35 @@ test('a descriptor that this process cannot write to is appended to, not replace
   writeDurableFile(`/proc/${process.pid}/fd/${descriptor}`, 'plan')
   assert.equal(fs.readFileSync(descriptor, 'utf8'), 'before plan')
 })
+
+/** Runs a shell line in which `run` starts a process that writes 'plan' to each of the given paths. */
+function writeInShell(line: string, folder: string): string {
+  const script = `import('${import.meta.resolve('#src/cli/durable-file.js')}').then(({ writeDurableFile }) => {
+    for (const path of process.argv.slice(1))
+      try { writeDurableFile(path, 'plan') } catch (error) { console.log(error.message) }
+  })`
+  const env = { ...process.env, SCRIPT: script }
+  const shell = ['-c', `run() { "$0" -e "$SCRIPT" "$@"; }; ${line}`, process.execPath]
+  return spawnSync('bash', shell, { cwd: folder, env, encoding: 'utf8', timeout: 60_000 }).stdout
+}
+
+test("the runtime's own descriptors are refused", onLinux, context => {
+  const paths = Array.from({ length: 14 }, (_, at) => `/dev/fd/${at + 3}`)
+  assert.deepEqual(
+    writeInShell(`ulimit -c 0; run ${paths.join(' ')}`, scratchFolder(context))
+      .trimEnd()
+      .split('\n'),
+    paths.map(path => `${path} was not opened for writing when this command started`),
+  )
+})
+
+for (const [name, line] of Object.entries({
+  'a pipe': 'run /dev/fd/7 7>&1 | cat',
+  'a process substitution': 'run >(cat)',
+  'a named pipe with both ends open': 'mkfifo f; exec 6<>f 7>f 8<f; run /dev/fd/7; head -c 4 <&8',
+  'a device': 'run /dev/fd/7 7>/dev/null </dev/null; printf plan',
+})) {
+  test(`a descriptor that the shell has passed on can be ${name}`, onLinux, context => {
+    assert.equal(writeInShell(line, scratchFolder(context)), 'plan')
+  })
+}
