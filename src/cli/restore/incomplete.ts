@@ -5,7 +5,7 @@ import { abridged } from '../../runtime/text.js'
 import { isComplete } from '../../share-delivery/partition/in-flight.js'
 import type { BackupManifest } from '../../tools/backup/format/manifest.js'
 import { describeRedelivery, type Problem, type ProblemKind, textOf } from '../../tools/transfer/report.js'
-import { mayRedeliver, type SavedOffset } from '../../tools/transfer/saved.js'
+import type { SavedOffset } from '../../tools/transfer/saved.js'
 import { isSelected, type TopicSelection } from '../../tools/transfer/source/selection.js'
 import { counted } from '../admin/table.js'
 
@@ -25,18 +25,22 @@ export function findLacks(manifest: BackupManifest, scope: RestoreScope): Proble
   const { selection, restoresGroups, restoresSchemas, restoresCluster } = scope
   const restored = new Set(manifest.topics.map(({ name }) => name))
   const hasAllTopics = selection.topics.length > 0 && selection.topics.every(name => restored.has(name))
+  // A group's first commit may be missing, so offsets matter even if none are saved, except for a single topic.
+  const isLoneTopic = hasAllTopics && selection.topics.length === 1
+  const hasOffsets = manifest.groups.some(({ offsets }) => offsets.length > 0)
   const concerns: Partial<Record<ProblemKind, boolean>> = {
     'source-hides-topics': !hasAllTopics,
     'topic-not-copied': !hasAllTopics,
     'source-hides-groups': restoresGroups,
     'group-not-copied': restoresGroups,
     'groups-not-copied': restoresGroups,
-    'unproven-offsets': restoresGroups,
+    'group-ahead': restoresGroups,
+    'unproven-offsets': restoresGroups && (hasOffsets || !isLoneTopic),
     'schemas-not-copied': restoresSchemas,
     'security-not-copied': restoresCluster,
     'configs-not-copied': restoresCluster,
   }
-  return [...manifest.problems, ...findRedeliveries(manifest, restoresCluster)].filter(({ kind, topic }) => {
+  return [...manifest.problems, ...(restoresCluster ? [] : findRedeliveries(manifest))].filter(({ kind, topic }) => {
     // The source cluster had already deleted these records when the backup was made, so the restore lacks nothing.
     if (kind === 'records-deleted') return false
     if (kind === 'schemas-unknown' && !restoresSchemas) return false
@@ -44,12 +48,12 @@ export function findLacks(manifest: BackupManifest, scope: RestoreScope): Proble
   })
 }
 
-/** Older backups do not report missing acknowledgements, and a running cluster takes only start offsets. */
-function findRedeliveries({ groups, problems }: BackupManifest, restoresAcknowledgements: boolean): Problem[] {
+/** A running cluster takes only the start offsets of share groups. */
+function findRedeliveries({ groups, problems }: BackupManifest): Problem[] {
   const isDropped = ({ deliveries = [] }: SavedOffset) =>
-    !restoresAcknowledgements && deliveries.some(({ deliveryState }) => isComplete(deliveryState))
+    deliveries.some(({ deliveryState }) => isComplete(deliveryState))
   return groups
-    .filter(group => mayRedeliver(group) || group.offsets.some(isDropped))
+    .filter(group => group.offsets.some(isDropped))
     .flatMap(({ id }) => (problems.some(({ group }) => group === id) ? [] : describeRedelivery(id)))
 }
 

@@ -2,11 +2,13 @@
 
 import { unique } from '../../base/lists.js'
 import type { ObjectStore } from '../../object-store/object-store.js'
+import type { Problem } from '../transfer/report.js'
 import { isDamage } from './format/document.js'
 import { type DataObject, type IndexReference, neededPart, readPage, walkIndex } from './format/index-pages.js'
 import type { BackupName } from './format/keys.js'
 import { type BackupManifest, readManifest } from './format/manifest.js'
 import { ahead, neededObjects, readChunks, startOffsetsOf } from './format/read-batches.js'
+import { findProblems } from './problems.js'
 
 export interface ObjectFault {
   readonly key: string
@@ -21,6 +23,9 @@ export interface ObjectFault {
 /** Verifies the checksums of backups. Each chunk is read once, however many backups share it. */
 export class Verifier {
   bytes = 0
+  /** The problems of the verified backups, until the first fault. */
+  readonly problems: (Problem & { readonly backup: string })[] = []
+  readonly #markersMs = new Map<string, number>()
   readonly #store: ObjectStore
   readonly #signal: AbortSignal
   readonly #onProgress: () => void
@@ -66,6 +71,9 @@ export class Verifier {
     if (!hasAllPages) return
     await this.#attempt(name.key, name, async () => {
       for await (const _ of neededObjects(store, manifest, this.#signal)) this.#onProgress()
+      if (this.#faults.size > 0) return
+      for (const problem of await findProblems(store, manifest, this.#signal, this.#markersMs))
+        this.problems.push({ backup: name.id, ...problem })
     })
   }
 

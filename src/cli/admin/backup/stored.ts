@@ -5,12 +5,14 @@ import type { ObjectStore } from '../../../object-store/object-store.js'
 import { wallTime } from '../../../runtime/node/real-time.js'
 import { FULL_REMEDY, isDamage, nullIfDamaged } from '../../../tools/backup/format/document.js'
 import { type BackupName, isNamedBy } from '../../../tools/backup/format/keys.js'
-import { listBackups, readManifest } from '../../../tools/backup/format/manifest.js'
+import { type BackupManifest, listBackups, readManifest } from '../../../tools/backup/format/manifest.js'
 import { ahead } from '../../../tools/backup/format/read-batches.js'
 import { expectMeant, type Keep } from '../../../tools/backup/keep.js'
+import { listProblems } from '../../../tools/backup/problems.js'
 import { allBackups, prune as carryOut, isEmptyPlan, planPrune } from '../../../tools/backup/prune.js'
 import { chooseBackup } from '../../../tools/backup/restore/choice.js'
 import { type ObjectFault, Verifier } from '../../../tools/backup/verify.js'
+import { textOf } from '../../../tools/transfer/report.js'
 import type { AdminSession } from '../session.js'
 import { counted, sizeText, table } from '../table.js'
 import { summarizeBackup, summarizePrune, withDestination } from './destination.js'
@@ -29,8 +31,9 @@ export function list(session: AdminSession, options: { readonly all?: boolean },
     }
     const rows: ReturnType<typeof summarizeBackup>[] = []
     const unreadable: string[] = []
+    const summarize = (manifest: BackupManifest) => summarizeBackup({ ...manifest, problems: listProblems(manifest) })
     const read = (name: BackupName) =>
-      readManifest(store, name, signal).then(summarizeBackup, error => {
+      readManifest(store, name, signal).then(summarize, error => {
         if (!isDamage(error)) throw error
         // Report only damaged manifests. A missing manifest means that the backup has just been pruned.
         if (error.kind === 'damaged') unreadable.push(error.message)
@@ -77,14 +80,16 @@ export function verify(
     if (names.length === 0) throw missing('backup', options.backup!, ids)
     const verifier = new Verifier(store, signal, () => session.terminal.progress(`Read ${sizeText(verifier.bytes)}`))
     for (const name of names) await verifier.verify(name)
-    const { faults, objects, bytes } = verifier
+    const { faults, objects, bytes, problems } = verifier
     const subject = names.length === 1 ? `Backup ${names[0]!.id} is` : `All ${names.length} backups are`
-    const data = { backups: names.map(({ id }) => id), objects, bytes, faults }
+    const data = { backups: names.map(({ id }) => id), objects, bytes, faults, problemDetails: problems }
     const lines = [`${subject} intact: ${counted(objects, 'data object')}, ${sizeText(bytes)}.`]
     if (options.against && faults.length === 0) {
-      const verified = { store, manifest: await readManifest(store, names[0]!, signal), data, lines }
-      return (await import('./against.js')).verifyAgainst(session, verified, options, signal)
+      const own = problems.filter(({ backup }) => backup === names[0]!.id)
+      const manifest = { ...(await readManifest(store, names[0]!, signal)), problems: own }
+      return (await import('./against.js')).verifyAgainst(session, { store, manifest, data, lines }, options, signal)
     }
+    for (const problem of problems) lines.push(`Problem in backup ${problem.backup}: ${textOf(problem)}`)
     await session.show(data, faults.length === 0 ? lines : faults.map(lineOf))
     if (faults.length === 0) return
     const remedy = 'To make a backup that needs none of them, add --full to `ottla backup`'

@@ -18,7 +18,10 @@ import { readControlMarker } from '#protocol/records/control.js'
 import { baseOffsetAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { entryOf, groupBy } from '../../../base/lists.js'
 import { Failure } from '../../../kafka-client/failure.js'
-import type { SavedPartition, SavedTopic } from '../../transfer/saved.js'
+import { abridged } from '../../../runtime/text.js'
+import type { Problem } from '../../transfer/report.js'
+import type { SavedGroup, SavedPartition, SavedTopic } from '../../transfer/saved.js'
+import { mayBeCompacted } from '../../transfer/source/options.js'
 import type { SavedBatches } from '../format/read-batches.js'
 
 /** How many recent commits are remembered for each producer and partition. */
@@ -47,8 +50,18 @@ interface Track {
 
 interface Scan {
   endOffset: number
+  /** How many offsets from the log start offset to `endOffset` have a record. */
+  keptRecords: number
   lastMarkerMs: number
   readonly tracks: Map<number, Track>
+}
+
+interface TimeCut {
+  readonly topics: readonly SavedTopic[]
+  /** The topics in which the cut drops or aborts records. */
+  readonly shortened: readonly string[]
+  /** The shortened topics in which compaction may have replaced kept records with dropped ones. */
+  readonly compacted: readonly string[]
 }
 
 /** Cuts the topics at `timeMs`, by lowering their ends and adding `lateCommits`. `read` yields all their batches. */
@@ -56,15 +69,22 @@ export async function cutAt(
   timeMs: number,
   topics: readonly SavedTopic[],
   read: AsyncIterable<SavedBatches>,
-): Promise<SavedTopic[]> {
+): Promise<TimeCut> {
   const scans = new Map<string, Scan>()
   for await (const { topic, partition, bytes } of read) {
     const saved = topic.partitions[partition]!
-    const scan = entryOf(scans, saved.log, () => ({ endOffset: saved.endOffset, lastMarkerMs: -1, tracks: new Map() }))
+    const scan = entryOf(scans, saved.log, () => ({
+      endOffset: saved.endOffset,
+      keptRecords: 0,
+      lastMarkerMs: -1,
+      tracks: new Map(),
+    }))
     for (const at of batch.batchPositions(bytes)) {
-      if (maxTimestampAt(bytes, at) > timeMs) scan.endOffset = Math.min(scan.endOffset, baseOffsetAt(bytes, at))
-      const isTransactional = batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isTransactional(bytes, at)
-      if (isTransactional) track(scan, saved.log, bytes, at)
+      const [baseOffset, isCurrent] = [baseOffsetAt(bytes, at), batch.magic(bytes, at) === batch.CURRENT_MAGIC]
+      if (maxTimestampAt(bytes, at) > timeMs) scan.endOffset = Math.min(scan.endOffset, baseOffset)
+      const count = (isCurrent ? batch.recordsCount(bytes, at) : 1) - Math.max(saved.startOffset - baseOffset, 0)
+      if (baseOffset < scan.endOffset) scan.keptRecords += Math.max(count, 0)
+      if (isCurrent && batch.isTransactional(bytes, at)) track(scan, saved.log, bytes, at)
     }
   }
   const tracks = [...scans.values()].flatMap(scan => [...scan.tracks.values()])
@@ -75,7 +95,34 @@ export async function cutAt(
     endOffset: Math.max(saved.startOffset, scans.get(saved.log)?.endOffset ?? saved.endOffset),
     lateCommits: [...saved.lateCommits, ...(abortedByLog.get(saved.log) ?? []).map(part => part.markerOffset)],
   })
-  return topics.map(topic => ({ ...topic, partitions: topic.partitions.map(cut) }))
+  const isShortened = (saved: SavedPartition) => cut(saved).endOffset < saved.endOffset || abortedByLog.has(saved.log)
+  const mayLackValues = (saved: SavedPartition) =>
+    isShortened(saved) && scans.get(saved.log)!.keptRecords < cut(saved).endOffset - saved.startOffset
+  return {
+    topics: topics.map(topic => ({ ...topic, partitions: topic.partitions.map(cut) })),
+    shortened: topics.flatMap(topic => (topic.partitions.some(isShortened) ? topic.name : [])),
+    compacted: topics.filter(mayBeCompacted).flatMap(topic => (topic.partitions.some(mayLackValues) ? topic.name : [])),
+  }
+}
+
+/**
+ * Lists why the result may differ from the cluster at the time of the cut. The offsets of `groups` are those of the
+ * backup, capped at the cut. A backup does not say when a group committed or where it writes. So a group that has read
+ * a kept record of one topic may have written the result to any other topic after the cut.
+ */
+export function findCutProblems({ shortened, compacted }: TimeCut, groups: readonly SavedGroup[]): Problem[] {
+  const problems = compacted.map((topic): Problem => {
+    const text = `Keys of ${topic} that changed after the cut may have lost their earlier values to compaction.`
+    return { kind: 'unproven-values', topic, text, remedy: 'Restore an earlier backup without cutting it.' }
+  })
+  const mayBeAhead = ({ topic, offset, deliveries = [] }: SavedGroup['offsets'][number]) =>
+    (offset > 0 || deliveries.length > 0) && shortened.some(name => name !== topic)
+  const ahead = groups.flatMap(({ id, offsets }) => (offsets.some(mayBeAhead) ? id : []))
+  if (ahead.length === 0) return problems
+
+  const text = `Records of ${abridged(shortened)} are cut off, but groups may have committed their input (${abridged(ahead)}).`
+  const remedy = 'To produce them again, rewind the groups that write there with `ottla groups reset-offsets`.'
+  return [{ kind: 'group-ahead', text, remedy }, ...problems]
 }
 
 function track(scan: Scan, log: string, bytes: Buffer, at: number): void {

@@ -1,20 +1,16 @@
 /** Chooses what to restore: the backup, the topics, and optionally an earlier point in time. */
-import * as batch from '#protocol/records/batch.js'
 import { Failure, suggestion } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'
-import { textOf, UNMATCHED_OFFSETS } from '../../transfer/report.js'
+import { textOf } from '../../transfer/report.js'
 import { limitOffset, type SavedGroup, type SavedTopic } from '../../transfer/saved.js'
-import { mayBeCompacted } from '../../transfer/source/options.js'
 import { isSelected, matches } from '../../transfer/source/selection.js'
 import { damaged } from '../format/document.js'
 import type { BackupManifest } from '../format/manifest.js'
-import { neededObjects, readBatches, readChunks } from '../format/read-batches.js'
+import { neededObjects, readBatches } from '../format/read-batches.js'
+import { findProblems } from '../problems.js'
 import { type BackupChoices, type ChosenBackup, chooseBackup } from './choice.js'
-import { cutAt } from './cut.js'
-
-/** How far the clock of a backup may have been ahead of the brokers' clocks. */
-const CLOCK_ERROR_MS = 3_600_000
+import { cutAt, findCutProblems } from './cut.js'
 
 export interface Source {
   /** The backup's manifest, reduced to the topics and offsets that are restored. */
@@ -49,9 +45,8 @@ export async function narrowSource(
 ): Promise<Source> {
   const { atMs, schemaTopic } = part
   if (!isCoherent(whole.topics)) throw damaged(store, chosen.key, 'its topics contradict each other')
-  const problems = [...whole.problems]
-  if (await hasUnreportedOffsets(store, { ...whole, topics: part.topics }, signal))
-    problems.push({ kind: 'unproven-offsets', text: UNMATCHED_OFFSETS })
+  const groups = groupsWithin(whole.groups, part.topics)
+  const problems = await findProblems(store, { ...whole, topics: part.topics, groups }, signal)
   const notes = [...ofChoice, ...problems.map(problem => `the backup reports: ${textOf(problem)}`)]
   let { topics } = part
   const timeMs = Math.min(atMs, whole.timeMs)
@@ -59,44 +54,21 @@ export async function narrowSource(
     // Restore the schemas topic in full. A record from before the restore time may use a schema with a later timestamp.
     const others = topics.filter(({ name }) => name !== schemaTopic)
     const cut = await cutAt(timeMs, others, readBatches(store, { ...whole, topics: others }, signal))
-    topics = [...cut, ...topics.filter(({ name }) => name === schemaTopic)]
+    topics = [...cut.topics, ...topics.filter(({ name }) => name === schemaTopic)]
+    const ofCut = findCutProblems(cut, groupsWithin(groups, cut.topics))
+    problems.push(...ofCut)
     notes.push(
       `the records are cut at ${textOfTime(timeMs)} by their timestamps. All else is from ${textOfTime(whole.timeMs)}: ` +
         'a group that had read beyond the cut continues there',
+      ...ofCut.map(textOf),
     )
-    const tables = others.filter(mayBeCompacted).map(({ name }) => name)
-    if (tables.length > 0) {
-      notes.push(
-        `keys that changed after the cut may have lost their earlier values to compaction in ${tables.join(', ')}`,
-      )
-    }
   } else if (next !== null) {
     notes.push(
       `this is the last backup before ${textOfTime(atMs)}. For the records up to that time, add --backup ${next.id}`,
     )
   }
-  const manifest = { ...whole, problems, topics, groups: groupsWithin(whole.groups, topics) }
+  const manifest = { ...whole, problems, topics, groups: groupsWithin(groups, topics) }
   return { manifest, timeMs, notes, ...(await measure(store, manifest, signal)) }
-}
-
-/**
- * Backups of Ottla 0.30 and earlier report no problem if they could not replay `__consumer_offsets`. That matters only
- * if a transaction ended during the backup, so we look for a marker among the newest batches.
- */
-async function hasUnreportedOffsets(store: ObjectStore, manifest: BackupManifest, signal?: AbortSignal) {
-  const { hasExactOffsets, groups, problems, timeMs } = manifest
-  if (hasExactOffsets || groups.length === 0 || problems.some(({ text }) => text === UNMATCHED_OFFSETS)) return false
-  const sinceMs = timeMs - CLOCK_ERROR_MS
-  const isMarker = (bytes: Buffer, at: number) =>
-    batch.magic(bytes, at) === batch.CURRENT_MAGIC &&
-    batch.isControl(bytes, at) &&
-    batch.maxTimestamp(bytes, at) >= sinceMs
-  for await (const object of neededObjects(store, manifest, signal)) {
-    if (object.chunks.every(({ maxTimestamp }) => maxTimestamp < sinceMs)) continue
-    const chunks = await readChunks(store, object, signal)
-    if (chunks.some(bytes => [...batch.batchPositions(bytes)].some(at => isMarker(bytes, at)))) return true
-  }
-  return false
 }
 
 export function textOfTime(timeMs: number): string {

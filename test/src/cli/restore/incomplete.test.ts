@@ -5,9 +5,10 @@ import { findLacks, type RestoreScope } from '#src/cli/restore/incomplete.js'
 import { startBroker } from '#src/index.js'
 import { RecordState } from '#src/share-delivery/partition/in-flight.js'
 import type { BackupManifest } from '#src/tools/backup/format/manifest.js'
-import type { Problem } from '#src/tools/transfer/report.js'
-import { data, group, marker, THEN } from '../../tools/backup/restore/saved.js'
+import { describeRedelivery, type Problem, UNMATCHED_OFFSETS } from '#src/tools/transfer/report.js'
+import { data, group, marker, THEN, type TopicToSave } from '../../tools/backup/restore/saved.js'
 import { testFolder } from '../admin/folder.js'
+import { commandsFor } from '../admin/run.js'
 import { runRestore, startTarget } from './running.js'
 
 const { readLog, newBackups } = await startTarget()
@@ -57,7 +58,7 @@ test('only the problems of the restored parts count', () => {
     [{ kind: 'source-hides-groups' }, { restoresGroups: true }],
     [{ kind: 'group-not-copied' }, { restoresGroups: true }],
     [{ kind: 'groups-not-copied' }, { restoresGroups: true }],
-    [{ kind: 'unproven-offsets' }, { restoresGroups: true }],
+    [{ kind: 'unproven-offsets' }, { restoresGroups: true, ...all }],
     [{ kind: 'schemas-not-copied' }, { restoresSchemas: true }],
     [{ kind: 'security-not-copied' }, { restoresCluster: true }],
     [{ kind: 'configs-not-copied' }, { restoresCluster: true }],
@@ -109,4 +110,124 @@ test('a running cluster cannot take acknowledgements after the start offset, but
     [lacksOf(ACKNOWLEDGED, false), lacksOf(AVAILABLE, false), lacksOf(ACKNOWLEDGED, true)],
     [['q'], [], []],
   )
+})
+
+const topicOf = (...batches: Buffer[]) => ({ partitions: [{ batches }] })
+const LATER = { timestamp: THEN + 2000 }
+const CUT = `--at ${new Date(THEN + 1000).toISOString()}`
+const EARLY = topicOf(data(0, ['a', 'b']))
+const SPANNING = topicOf(data(0, ['a']), data(1, ['b'], LATER))
+const LATE = topicOf(data(0, ['a', 'b'], LATER))
+const readerAt = (offset: number) => ({ groups: [group('step', 'classic', [['in', 0, offset]])] })
+const compacted = (topic: TopicToSave) => ({ ...topic, options: { 'cleanup.policy': 'compact' } })
+const SHARE = { groups: [group('q', 'share', [['in', 0, 0]])] }
+const WORKER = {
+  ...group('q', 'share', []),
+  offsets: [
+    {
+      ...SHARE.groups[0]!.offsets[0]!,
+      deliveries: [{ firstOffset: 1, lastOffset: 1, deliveryState: RecordState.ACKNOWLEDGED, deliveryCount: 1 }],
+    },
+  ],
+}
+const UNMATCHED: Problem = { kind: 'unproven-offsets', text: UNMATCHED_OFFSETS }
+const AHEAD = /1 problem: Records of (in, )?out are cut off, .* \(step\).*ottla groups reset-offsets/
+
+interface Case {
+  readonly title: string
+  readonly topics: Record<string, TopicToSave>
+  readonly saved?: Partial<BackupManifest>
+  readonly flags?: string
+  readonly problem?: RegExp
+}
+
+const CASES: Case[] = [
+  { title: "a cut drops a group's output", topics: { in: EARLY, out: SPANNING }, saved: readerAt(2), problem: AHEAD },
+  {
+    title: "a cut aborts a group's transaction, whose marker in another topic is late",
+    topics: {
+      in: topicOf(data(0, ['a'], PRODUCER), marker(1, 'COMMIT', { ...PRODUCER, ...LATER })),
+      out: topicOf(...TRANSACTION),
+    },
+    saved: readerAt(1),
+    problem: AHEAD,
+  },
+  {
+    title: 'a cut drops the output for acknowledged records',
+    topics: { in: EARLY, out: SPANNING },
+    saved: { groups: [WORKER] },
+    problem: /1 problem: Records of out are cut off, .* \(q\)/,
+  },
+  {
+    title: 'compaction has removed values from before a cut',
+    topics: { table: compacted(topicOf(data(0, ['a']), data(2, ['b'], LATER))) },
+    problem: /1 problem \(table\): Keys of table .* compaction/,
+  },
+  { title: 'a cut topic was never compacted', topics: { table: compacted(SPANNING) } },
+  {
+    title: 'a compacted topic ends before the cut',
+    topics: { table: compacted(topicOf(data(0, ['a']), data(2, ['b']))) },
+  },
+  { title: 'a cut backup has no groups', topics: { in: EARLY, out: SPANNING } },
+  { title: 'a cut drops nothing', topics: { in: EARLY, out: EARLY }, saved: readerAt(2) },
+  { title: "a cut drops only a group's input", topics: { in: SPANNING, out: EARLY }, saved: readerAt(2) },
+  { title: 'a cut drops all that a group has read', topics: { in: LATE, out: LATE }, saved: readerAt(2) },
+  {
+    title: 'the topic of an unproven share group is restored',
+    topics: { in: EARLY, out: EARLY },
+    saved: { ...SHARE, problems: [describeRedelivery('q')] },
+    flags: '--topics in',
+    problem: /1 problem: Share group 'q'/,
+  },
+  {
+    title: 'the topic of an unproven share group is left out',
+    topics: { in: EARLY, out: EARLY },
+    saved: { ...SHARE, problems: [describeRedelivery('q')] },
+    flags: '--topics out',
+  },
+  {
+    title: 'the only restored topic has unmatched offsets',
+    topics: { in: EARLY, out: EARLY },
+    saved: { ...readerAt(1), problems: [UNMATCHED] },
+    flags: '--topics in',
+    problem: /1 problem: The group offsets may not match/,
+  },
+  {
+    title: 'the only restored topic has none of the unmatched offsets',
+    topics: { in: EARLY, out: EARLY },
+    saved: { ...readerAt(1), problems: [UNMATCHED] },
+    flags: '--topics out',
+  },
+  {
+    title: 'the inexact offsets of an old backup are left out',
+    topics: { t: EARLY, out: topicOf(...TRANSACTION) },
+    saved: INEXACT,
+    flags: '--exclude t',
+  },
+]
+
+for (const [at, { title, topics, saved, flags = CUT, problem }] of CASES.entries()) {
+  test(`a restore ends with ${problem ? 4 : 0} if ${title}`, async () => {
+    const source = await newBackups()
+    await source.save(topics, saved)
+    const target = join(folder.path, `case-${at}`)
+    const { status, text } = await runRestore(`${source.folder} --data ${target} --allow-expiry ${flags}`)
+    assert.equal(status, problem ? 4 : 0, text)
+    assert.match(text, problem ?? /Restored\./)
+  })
+}
+
+test('list and verify show the problems that an old backup has not reported', async () => {
+  const old = await newBackups()
+  await old.save(
+    { in: EARLY, t: topicOf(...TRANSACTION) },
+    { ...INEXACT, groups: [...INEXACT.groups, ...SHARE.groups] },
+  )
+  const { json, ok } = commandsFor(null)
+  assert.deepEqual((await json(`backup list ${old.folder}`))[0].problemDetails, [describeRedelivery('q')])
+  assert.deepEqual(
+    (await json(`backup verify ${old.folder}`)).problemDetails,
+    [describeRedelivery('q'), UNMATCHED].map(problem => ({ backup: '1-0123456789ab', ...problem })),
+  )
+  assert.match(await ok(`backup verify ${old.folder}`), /intact.*\nProblem in backup 1-\w+: Share group 'q'/)
 })

@@ -153,7 +153,7 @@ test('a cut keeps transactions across topics whole, and stays the same when the 
   }
   await backups.expect('--topics cut1 --yes', 1, /name the same topics/)
   await backups.expect('--topics cut1 --as cut2 --yes', 1, /belongs to another unfinished restore/)
-  await backups.expect('--topics cut* --at 2h --yes', 0, /continues an unfinished restore/)
+  await backups.expect('--topics cut* --at 2h --yes', 4, /continues an unfinished restore.*their input \(far\)/s)
   for (const topic of ['cut1', 'cut2']) assert.equal(await readLog(topic), 'from 0 0:x 1:ABORT')
   assert.equal(await offsetsOf('far'), 'cut2-0:1')
 })

@@ -310,9 +310,9 @@ for (const { title, policy = 'compact', atMs, manifest = {}, notes } of [
   },
   { title: 'says where the records are cut', policy: 'delete', atMs: THEN, notes: [/^the records are cut at [^;]*$/] },
   {
-    title: 'says that a compacted topic may lack keys after a cut',
+    title: 'has no note about keys if compaction has removed nothing before the cut',
     atMs: THEN,
-    notes: [/^the records are cut at /, /^keys that changed .* to compaction in t$/],
+    notes: [/^the records are cut at /],
   },
 ]) {
   test(`a restore ${title}`, async () => {
