@@ -11,7 +11,7 @@ import { plan } from '../../../planner/plan.js'
 import type { Random } from '../../../runtime/ports.js'
 import { adaptGroupOptions, adaptSubscriptionOptions, adaptTopicOptions } from '../../transfer/adapt-options.js'
 import { Changes } from '../../transfer/changes.js'
-import { mayRedeliver, type SavedTopic } from '../../transfer/saved.js'
+import type { SavedTopic } from '../../transfer/saved.js'
 import { chooseFactor, expectEnoughBrokers } from '../../transfer/topic-options.js'
 import type { BackupManifest } from '../format/manifest.js'
 import { restoreDefaults } from './cluster-defaults.js'
@@ -92,9 +92,6 @@ function planContents(source: Source, broker: BrokerConfig, choices: PlanChoices
   })
   const topicIds = new Map(saved.map(({ name, id }) => [name, id]))
   const internal = buildGroupTopics(manifest.groups, { broker, brokerCount: brokers.length, topicIds, timeMs, random })
-  for (const { id } of manifest.groups.filter(mayRedeliver)) {
-    changes.add('share group', id, 'records that were acknowledged after the saved start offsets are delivered again')
-  }
   const secrets = (choices.addScram ?? []).map(text => scramRecord(text, () => Buffer.from(random.uuid(), 'latin1')))
   const records = [
     ...clusterRecords(brokers, broker, unusedProducerId(manifest, choices.label) + 1),

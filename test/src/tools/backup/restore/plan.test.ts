@@ -290,5 +290,5 @@ test('the internal topics have the offsets of all groups, in batches of about 64
   const { key, value } = records[1]![0]![0]!
   const state = decodeShareRecord(key, value)
   assert.deepEqual([state?.shareKey.groupId, state?.type === 'snapshot' && state.snapshot?.startOffset], ['queue', 1])
-  assert.match(notes, /^share group queue: records that were acknowledged/)
+  assert.match(notes, /^the backup reports: Share group 'queue' may get acknowledged records again\.$/)
 })
