@@ -12,7 +12,7 @@ from ._node import COMMAND, find_node
 from ._types import FilePath, OttlaError, Timeout
 
 Verdict = Literal["pass", "fail", "not shown"]
-Allowance = Literal["start-at-end", "out-of-order", "weak-acks", "overlap", "reads-back"]
+Allowance = Literal["start-at-end", "out-of-order", "weak-acks", "overlap"] | str  # Or "reads-back:TOPIC".
 
 
 class Scenario(NamedTuple):

@@ -5,7 +5,7 @@ import { addImportOptions } from '../admin/records/import-options.js'
 import { duration, integer, listed, nonEmpty, once, timeout } from '../flag-values.js'
 import type { CheckFlags } from './run-check.js'
 
-const ALLOW = 'behaviour that is intended, and may pass: start-at-end, out-of-order, weak-acks, overlap, reads-back'
+const ALLOW = 'intended behaviour that may pass: start-at-end, out-of-order, weak-acks, overlap, reads-back:TOPIC'
 
 export function addCheck(program: Command): void {
   const text = once(nonEmpty)

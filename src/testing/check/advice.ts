@@ -41,7 +41,7 @@ const GENERAL = {
   retry:
     'The retry was committed before it was finished. Await the delay and the work in the handler, or pause the ' +
     'partition until the retry is due: a timer dies with the process. Move a retry that fails to the next topic, and ' +
-    'set auto.offset.reset=earliest for retry topics.',
+    'commit only after the broker has acknowledged that write. Set auto.offset.reset=earliest for retry topics.',
   outage:
     'The errors lasted for a few seconds, and the consumer gave the record up. Keep retrying, or after the last ' +
     'retry, write the record to a dead letter topic, or exit without a commit.',

@@ -23,7 +23,7 @@ export const SCENARIO_NAMES: readonly CheckScenario[] = [
 export const SINK_SCENARIOS: readonly CheckScenario[] = ['slow-work', 'work-error']
 /** This many scenarios at the start of `SCENARIO_NAMES` keep their order. */
 const ORDERED = 4
-const ALLOWANCES: readonly CheckAllowance[] = ['start-at-end', 'out-of-order', 'weak-acks', 'overlap', 'reads-back']
+const ALLOWANCES: readonly CheckAllowance[] = ['start-at-end', 'out-of-order', 'weak-acks', 'overlap']
 const FIELDS = [
   ...['doneCommand', 'dependencies', 'outage', 'filter', 'allow'],
   ...['command', 'topic', 'group', 'done', 'output', 'finished', 'records', 'keys', 'partitions', 'scenarios'],
@@ -76,12 +76,13 @@ export function planOf(options: CheckOptions): CheckPlan {
     throw place.at('filter').error('does not apply to a done file, which must list the filtered records too')
   }
   const allow = place.at('allow').list(options.allow ?? []) as CheckAllowance[]
-  for (const name of allow) expectOneOf(ALLOWANCES, name, place.at('allow'))
   const deadLetters = place.at('deadLetters').list(options.deadLetters ?? [])
   for (const [name, others] of Object.entries({ output: output === undefined ? [] : [output], deadLetters })) {
     if (!others.some(other => parseTopicName(other, place.at(name)) === topic)) continue
     throw place.at(name).error('expected another topic than the one that the consumer reads')
   }
+  const readsBack = [output ?? [], deadLetters].flat().map(name => `reads-back:${name}`)
+  for (const name of allow) expectOneOf([...ALLOWANCES, ...readsBack], name, place.at('allow'))
   if (records !== undefined && keys !== undefined) throw place.at('keys').error('applies only to generated records')
   if (records !== undefined && typeof records !== 'function' && place.at('records').list(records).length === 0) {
     throw place.at('records').error('expected at least one record')

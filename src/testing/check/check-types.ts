@@ -11,7 +11,7 @@ export type CheckScenario =
   | 'lost-response'
 
 /** Behaviour that keeps a consumer from passing, unless `allow` declares it as intended. */
-export type CheckAllowance = 'start-at-end' | 'out-of-order' | 'weak-acks' | 'overlap' | 'reads-back'
+export type CheckAllowance = 'start-at-end' | 'out-of-order' | 'weak-acks' | 'overlap' | `reads-back:${string}`
 
 /**
  * Describes the consumer to check. Set exactly one of `done`, `doneCommand`, `output` and `finished`: they tell the
@@ -71,7 +71,7 @@ export interface CheckOptions {
    * - 'start-at-end': it skips the records of a partition that has no committed offset;
    * - 'out-of-order': it finishes the records of one key in another order;
    * - 'weak-acks': it writes with acks=0 or acks=1;
-   * - 'reads-back': it consumes its output or its dead letters, but the records there are final;
+   * - 'reads-back:TOPIC': it consumes this output or dead letter topic, but the records there are final;
    * - 'overlap': it works on several records of a partition at once, and the check cannot hold one of them up.
    */
   readonly allow?: readonly CheckAllowance[] | undefined

@@ -1,6 +1,7 @@
 /** Reads the requests of the consumer, and finds the commits among them. */
 
 import { entryOf } from '../../base/lists.js'
+import { LATEST } from '../../kafka-client/leader-requests.js'
 import { nameOf } from '../../kafka-client/partitions.js'
 import { now } from '../../runtime/node/real-time.js'
 import type { ServerConnection } from '../../server/connection.js'
@@ -47,9 +48,15 @@ export class ClientWatch {
   readonly groups = new Set<string>()
   readonly topics = new Set<string>()
   readonly fetched = new Set<number>()
-  /** The topics of the check that the consumer has fetched, and those for which it has committed offsets. */
-  readonly fetchedTopics = new Set<string>()
+  /** The dead letter topics that the consumer has fetched, except those whose records the user has declared final. */
+  readonly followedTopics = new Set<string>()
+  /** The topics of the check for which the consumer has committed offsets. */
   readonly committedTopics = new Set<string>()
+  /**
+   * The followed topics in which the consumer starts at the end, or may do so. Such a topic is empty at first, so the
+   * offset of the first fetch does not tell. But the consumer has looked that offset up, as the start or as the end.
+   */
+  readonly resets = new Map<string, 'end' | 'unknown'>()
   /** True once the consumer has written to the checked topic itself. */
   writesBack = false
   /** For each group id, the connections that have sent a request with that id. */
@@ -67,6 +74,9 @@ export class ClientWatch {
   fetchedAt = 0
   readonly #group: string
   readonly #topic: string
+  readonly #mayFollow: readonly string[]
+  /** The ListOffsets queries for the check's topics, as `TOPIC start` and `TOPIC end`. */
+  readonly #lookups = new Set<string>()
   /** The names of the check's topics, by their names and by their ids. */
   readonly #names: ReadonlyMap<string, string>
   /**
@@ -74,9 +84,10 @@ export class ClientWatch {
    */
   readonly #pending = new Map<string, TopicRange[]>()
 
-  constructor({ group, topic, output = topic, deadLetters = [] }: CheckPlan, { inside }: CheckTarget) {
+  constructor({ group, topic, output = topic, deadLetters = [], allow }: CheckPlan, { inside }: CheckTarget) {
     this.#group = group
     this.#topic = topic
+    this.#mayFollow = deadLetters.filter(name => !allow.includes(`reads-back:${name}`))
     const names = [topic, output, ...deadLetters]
     this.#names = new Map(names.flatMap(name => [name, inside.topic(name)!.id].map(key => [key, name] as const)))
   }
@@ -96,13 +107,16 @@ export class ClientWatch {
     if (api === 'Produce') this.writers.add(connection)
     this.writesBack ||= api === 'Produce' && this.#partitionsOf(body).some(({ topic }) => topic === this.#topic)
     if (api === 'Produce' && (body.acks === 0 || body.acks === 1)) this.weakAcks = body.acks
+    for (const { topic, timestamp } of api === 'ListOffsets' ? this.#partitionsOf(body) : []) {
+      this.#lookups.add(`${topic} ${Number(timestamp) === LATEST ? 'end' : 'start'}`)
+    }
 
     const isFetch = api === 'Fetch' || api === 'ShareFetch'
     if (isFetch) this.fetchedAt = now()
     const starts: [number, number][] = []
     for (const topic of api === 'Fetch' ? (body.topics ?? []) : []) remember(this.topics, topic.topic)
     for (const { topic, partition, partitionIndex, fetchOffset = 0 } of isFetch ? this.#partitionsOf(body) : []) {
-      this.fetchedTopics.add(topic)
+      if (this.#mayFollow.includes(topic) && !this.followedTopics.has(topic)) this.#follow(topic, fetchOffset)
       if (topic !== this.#topic) continue
       if (!this.fetched.has(partition ?? partitionIndex)) starts.push([partition ?? partitionIndex, fetchOffset])
       this.fetched.add(partition ?? partitionIndex)
@@ -112,6 +126,13 @@ export class ClientWatch {
     for (const { topic } of allRanges) this.committedTopics.add(topic)
     const ranges = allRanges.filter(({ topic }) => topic === this.#topic)
     return { isFetch, isJoin, isProduce: api === 'Produce', starts, ranges, allRanges }
+  }
+
+  #follow(topic: string, fetchOffset: number): void {
+    this.followedTopics.add(topic)
+    // A later offset may be a committed one. If the consumer has skipped a retry instead, the ledger misses its result.
+    if (fetchOffset > 0 || !this.#lookups.has(`${topic} end`)) return
+    this.resets.set(topic, this.#lookups.has(`${topic} start`) ? 'unknown' : 'end')
   }
 
   #rangesOf(api: string, body: ApiBody, isOwn: boolean): TopicRange[] {

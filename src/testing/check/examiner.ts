@@ -146,7 +146,7 @@ export class Examiner {
       this.#enterResults(lines, previous)
       throw error
     })
-    for (const topic of this.#watch.fetchedTopics) ledger.follow(topic)
+    for (const topic of this.#watch.followedTopics) ledger.follow(topic)
     for (const { line, ...position } of moved) ledger.handOver(line, position)
     this.#enterResults(lines, previous)
   }

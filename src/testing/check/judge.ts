@@ -40,7 +40,7 @@ export async function settle(trial: Trial): Promise<void> {
 /** Waits for the records in retry topics, for as long as one is finished or committed within each timeout. */
 async function awaitRetries(trial: Trial): Promise<void> {
   const { ledger } = trial
-  const isAwaited = (entry: Entry) => !entry.passed || (ledger.isInSilentTopic(entry) && !trial.logsDeadLetters)
+  const isAwaited = (entry: Entry) => !entry.passed || ledger.isInSilentTopic(entry)
   const count = () => ledger.retries.filter(isAwaited).length
   if (count() === 0) return
   for (let before = count(); before > 0 && (await trial.until('retries', () => count() < before));) before = count()
@@ -86,16 +86,13 @@ async function undeliverable(trial: Trial): Promise<Entry[]> {
 }
 
 /** Returns the records that are not in a topic which the consumer may only log. Throws NotShown if that is unclear. */
-function withoutLogged(trial: Trial, suspects: readonly Entry[]): Entry[] {
-  const { ledger, plan } = trial
-  const logged = suspects.filter(entry => ledger.isInSilentTopic(entry))
+function withoutLogged({ ledger }: Trial, suspects: readonly Entry[]): Entry[] {
   const others = suspects.filter(entry => !ledger.isInSilentTopic(entry))
-  trial.logsDeadLetters ||= logged.length > 0 && plan.allow.includes('reads-back')
-  if (trial.logsDeadLetters) for (const entry of logged) ledger.forget(entry)
-  else if (logged.length > 0 && others.length === 0) {
-    const fact = `the consumer reads ${logged[0]!.stops!.at(-1)!.topic}, and commits its records without a result`
+  if (suspects.length > 0 && others.length === 0) {
+    const { topic } = suspects[0]!.stops!.at(-1)!
+    const fact = `the consumer reads ${topic}, and commits its records without a result`
     const advice = 'If it retries them later, a crash loses them. If it only logs dead letters, add --allow reads-back'
-    throw new NotShown(`${fact}. ${advice}`)
+    throw new NotShown(`${fact}. ${advice}:${topic}`)
   }
   return others
 }
@@ -139,13 +136,23 @@ function hasAllRecords(trial: Trial, { size }: OtherTopic): boolean {
   return seen.finishedCount > 0 && size - passed.length > seen.finishedCount / 2
 }
 
-/** Lists the topics that the consumer has written to, but whose records the check has not followed. */
+/** Lists the topics whose records the check has not followed, and the moves at which it has refused no write. */
 export function noteUntried(trial: Trial): void {
-  const { plan, untried, watch } = trial
-  const deadLetters = plan.deadLetters?.filter(name => !watch.fetchedTopics.has(name)) ?? []
+  const { plan, untried, watch, ledger, refusedMoves } = trial
+  const deadLetters = plan.deadLetters?.filter(name => !watch.followedTopics.has(name)) ?? []
   const others = writtenTopics(trial).filter(name => !name.startsWith(`${plan.group}-`))
   if (others.length > 0) untried.add(`the writes to ${listed(others)}. Check them separately with --output.`)
   if (deadLetters.length > 0) untried.add(`what becomes of the records in ${listed(deadLetters)}.`)
+  for (const [topic, reset] of watch.resets) {
+    if (reset === 'unknown') untried.add(`where the consumer starts in ${topic} without a committed offset.`)
+  }
+
+  for (const to of unique([...(plan.deadLetters ?? []), ...ledger.seen.sources.keys()])) {
+    const refused = refusedMoves.filter(move => move.to === to).map(({ from }) => from)
+    const missed = [...(ledger.seen.sources.get(to) ?? [])].filter(from => !refused.includes(from))
+    if (missed.length > 0) untried.add(`a refused write from ${listed(missed)} to ${to}.`)
+    else if (refused.length === 0) untried.add(`a refused write to ${to}.`)
+  }
 }
 
 function writtenTopics({ target, plan }: Trial): string[] {

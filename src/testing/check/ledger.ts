@@ -110,6 +110,8 @@ class Sightings {
   /** The longest time by which the commit of a retry came before its result. Null if none came too early. */
   lateRetryMs: Millis | null = null
   deadLetterCount = 0
+  /** For each topic, the topics from which the consumer has moved records there. */
+  readonly sources = new Map<string, Set<string>>()
   /** True if failing work has led to a dead letter that names none of our records. */
   hasStrangeDeadLetter = false
   filtersByKey = false
@@ -390,6 +392,10 @@ export class Ledger {
       this.#seen.finishedCount++
       this.#seen.deadLetterCount++
     } else if (entry.stops.at(-1)!.topic !== position.topic) this.#noteRetried(entry.stops)
+    // A second copy in a topic may come from a redelivery at an earlier stop, and not from the last one.
+    const { stops } = entry
+    if (stops.every(({ topic }) => topic !== position.topic) || stops.slice(0, -1).every(({ commit }) => commit))
+      entryOf(this.#seen.sources, position.topic, () => new Set()).add(stops.at(-1)!.topic)
     entry.stops.push({ ...position, fault: this.#fault })
     delete entry.passed
     if (!this.#followed.has(position.topic)) this.#open.delete(entry)

@@ -27,11 +27,19 @@ export function findRisks(trial: Trial): string[] {
         'loses. Set acks=all. If such a loss is acceptable, add --allow weak-acks.',
     !plan.allow.includes('overlap') && describeOverlap(trial),
     describeRetries(trial),
+    ...[...watch.resets].map(
+      ([topic, reset]) =>
+        reset === 'end' &&
+        `The consumer starts at the end of ${topic} if it has no committed offset there, so a crash during the first ` +
+          'retry loses the record. Set auto.offset.reset=earliest (kafkajs: fromBeginning: true). If it only logs ' +
+          `dead letters, add --allow reads-back:${topic}.`,
+    ),
     plan.output !== undefined &&
       watch.committedTopics.has(plan.output) &&
-      !plan.allow.includes('reads-back') &&
+      !plan.allow.includes(`reads-back:${plan.output}`) &&
       `The consumer also consumes ${plan.output}, so a record there may be unfinished. Name the results of its last ` +
-        'step, and pass this topic as --dead-letter. If the records there are final, add --allow reads-back.',
+        'step, and pass this topic as --dead-letter. If the records there are final, add ' +
+        `--allow reads-back:${plan.output}.`,
   ].filter(text => text !== false)
 }
 

@@ -67,6 +67,8 @@ export class Trial {
   readonly relays: readonly Relay[]
   readonly warnings = new Set<string>()
   readonly untried = new Set<string>()
+  /** The moves of a record to a dead letter topic whose write we have refused. */
+  readonly refusedMoves: { readonly from: string; readonly to: string }[] = []
   /** The total time spent waiting, keyed by the description that was passed to `until`. */
   readonly waits = new Map<string, Millis>()
   /** Chooses the fault for each request, before the broker processes the request. The running scenario sets it. */
@@ -79,8 +81,6 @@ export class Trial {
   members = 0
   /** True if the consumer has committed unfinished records, and yet finished them after a crash. */
   savesRecords = false
-  /** True once we have accepted that the consumer only logs a topic's dead letters. We wait for no results there. */
-  logsDeadLetters = false
   /** True if records overtake each other, and we saw too few commits to tell whether one passes a slow record. */
   hasFewCommits = false
   /** When the consumer first fetched all partitions; 0 before that. */
@@ -222,8 +222,8 @@ export class Trial {
   }
 
   /** Writes `count` extra records to the consumer's topic, in addition to the regular supply. */
-  async write(count: number): Promise<void> {
-    await this.#inTurn(() => this.#write(this.#nextRecords(count)))
+  async write(count: number): Promise<Entry[]> {
+    return await this.#inTurn(() => this.#write(this.#nextRecords(count)))
   }
 
   writeProbes(work: readonly WorkRecord[]): Promise<Entry[]> {

@@ -22,6 +22,8 @@ const HOLDS_MAX = 5
 const HOLD_MARGIN_MS = 2000
 /** An outage ends early after this many dead letters. */
 const DEAD_LETTERS_MAX = 20
+/** A record that causes no request for this long is filtered, or waits for a batch. */
+const IGNORED_MS = 1000
 /** How much longer than its commit interval a consumer may take to deal with an error. */
 const RETRY_MS_MAX = 10_000
 /** A consumer that has been out of its group for this long after an error has stopped. */
@@ -161,22 +163,46 @@ async function causeOutage(
   const seconds = `${plan.outageMs / 1000} s`
   if (!isCutShort) trial.untried.add(`an outage of more than ${seconds}. If the retries can end, raise --outage.`)
 
-  const hasRefused = ledger.seen.deadLetterCount > deadLetterCount && (await refuseDeadLetter(trial, relay, outage))
-  const note = isCutShort ? 'then all until the consumer gave up' : `then all for ${seconds}`
-  return hasRefused ? [note, 'refused a dead letter'] : [note]
+  const notes = [isCutShort ? 'then all until the consumer gave up' : `then all for ${seconds}`]
+  for (const to of ledger.seen.deadLetterCount > deadLetterCount ? (plan.deadLetters ?? []) : []) {
+    // If a retry goes back to its own topic, that is the record's second write there.
+    for (let skip = 0; skip < (ledger.seen.sources.get(to)?.has(to) ? 2 : 1); skip++) {
+      const from = await refuseMove(trial, relay, outage, to, skip)
+      if (from === undefined) continue
+      trial.refusedMoves.push({ from, to })
+      notes.push(`refused a dead letter from ${from} to ${to}`)
+    }
+  }
+  return notes
 }
 
-/** Repeats the outage of `sink`, and refuses the dead letter that follows. Returns whether there was one. */
-async function refuseDeadLetter(trial: Trial, sink: Sink, outage: SinkFaultOptions): Promise<boolean> {
-  const { plan, target } = trial
-  const topics = plan.deadLetters!.map(topic => outputSink(topic, target))
-  trial.addFault(sink, outage)
-  const refusals = topics.map(topic => trial.addFault(topic, {}, 'a refused dead letter', 'deadLetter'))
-  const hasHit = await trial.until('an outage', () => refusals.some(({ hits }) => hits > 0), {
-    timeoutMs: plan.outageMs,
-  })
-  await outlastError(trial, topics.find((_, index) => refusals[index]!.hits > 0) ?? sink, plan.outageMs)
-  return hasHit
+/**
+ * Repeats the outage of `sink`, and refuses the write to the topic `to` that follows `skip` others. Returns the topic
+ * from which that record came, or undefined if there was no such write, or if we cannot tell. A write does not show its
+ * source. So if the consumer reads retries, we let it run out of work, and follow a single record.
+ */
+async function refuseMove(trial: Trial, sink: Sink, outage: SinkFaultOptions, to: string, skip: number) {
+  const { plan, target, ledger, watch } = trial
+  const hasRetries = () => ledger.retries.some(({ passed }) => passed === undefined)
+  const isIdle = () => ledger.waiting.length === 0 && !hasRetries()
+  trial.isFeeding = watch.followedTopics.size === 0 && !watch.writesBack
+  trial.isFeeding ||= !(await trial.until('retries', isIdle, { timeoutMs: DRAIN_MS.max }))
+
+  const deadLetters = outputSink(to, target)
+  const fault = trial.addFault(sink, outage)
+  const refusal = trial.addFault(deadLetters, { skip }, 'a refused dead letter', 'deadLetter')
+  const [entry] = await trial.write(1)
+  trial.isFeeding ||= !(await trial.until('work', () => fault.hits > 0, { timeoutMs: IGNORED_MS }))
+  const hasHit = await trial.until('an outage', () => refusal.hits > 0, { timeoutMs: plan.outageMs })
+  await trial.refresh()
+
+  // The consumer may have repeated the refused write already. Then the route has that stop too.
+  const route = entry!.stops?.map(({ topic }) => topic) ?? [plan.topic]
+  const ownSource = route.filter((_, index) => (route[index + 1] ?? to) === to)[skip]
+  const source = trial.isFeeding ? (hasRetries() ? undefined : plan.topic) : ownSource
+  trial.isFeeding = true
+  await outlastError(trial, hasHit ? deadLetters : sink, plan.outageMs)
+  return hasHit ? source : undefined
 }
 
 /**

@@ -123,7 +123,10 @@ export const SITUATIONS: Readonly<Record<string, Situation>> = {
     const unknown = await first.check(first.commandOf('main.mjs'), flags)
     assert.equal(unknown.verdict, 'not shown', unknown.text)
     assert.match(unknown.text, /add --dead-letter later/)
-    const declared = await second.check(second.commandOf('main.mjs'), `${flags} --dead-letter later --allow reads-back`)
+    const declared = await second.check(
+      second.commandOf('main.mjs'),
+      `${flags} --dead-letter later --allow reads-back:later`,
+    )
     assert.equal(declared.verdict, 'pass', declared.text)
   },
 

@@ -29,6 +29,8 @@ test('invalid options are refused with their name', () => {
     [{ scenarios: ['rebalanse'] }, /did you mean rebalance/],
     [{ deadLetters: ['t'] }, /deadLetters: expected another topic/],
     [{ allow: ['start-at-ent'] }, /did you mean start-at-end/],
+    [{ deadLetters: ['dead'], allow: ['reads-back'] }, /allowed are .*reads-back:dead/],
+    [{ deadLetters: ['dead'], allow: ['reads-back:t'] }, /allowed are .*reads-back:dead/],
     [{ filter: true }, /filter: does not apply to a done file/],
     [{ scenarios: [] }, /at least one scenario/],
     [{ scenarios: ['slow-work'] }, /needs a dependency/],
