@@ -7,6 +7,7 @@ import { counted } from '../../runtime/text.js'
 import { chance } from './check-plan.js'
 import { Missed } from './check-target.js'
 import { within } from './first-run.js'
+import type { Entry } from './ledger.js'
 import { Relay } from './relay.js'
 import { outputSink, type Sink, type SinkFaultOptions } from './sink.js'
 import { BACKLOG } from './supply.js'
@@ -201,7 +202,9 @@ async function refuseMove(trial: Trial, sink: Sink, outage: SinkFaultOptions, to
   const ownSource = route.filter((_, index) => (route[index + 1] ?? to) === to)[skip]
   const source = trial.isFeeding ? (hasRetries() ? undefined : plan.topic) : ownSource
   trial.isFeeding = true
-  await outlastError(trial, hasHit ? deadLetters : sink, plan.outageMs)
+  // The error may have stopped only the consumer of retries, while the rest of the program goes on.
+  const retries = hasHit && source !== plan.topic ? ledger.retries : []
+  await outlastError(trial, hasHit ? deadLetters : sink, plan.outageMs, retries)
   return hasHit ? source : undefined
 }
 
@@ -209,19 +212,21 @@ async function refuseMove(trial: Trial, sink: Sink, outage: SinkFaultOptions, to
  * Waits until the records that an error may have hit are finished or committed. A consumer that does neither has lost
  * nothing, so we restart it, as a liveness probe would. Returns true in that case.
  */
-async function outlastError(trial: Trial, sink: Sink, backoffMs: Millis = 0): Promise<boolean> {
+async function outlastError(trial: Trial, sink: Sink, backoffMs: Millis = 0, retries: Entry[] = []): Promise<boolean> {
   const { ledger, watch } = trial
   trial.removeFaults()
   const { backlog } = ledger
   const { finishedCount } = ledger.seen
   // The supply has stopped if the consumer has committed many records without a result.
   if (ledger.waiting.length >= BACKLOG.max) await trial.write(BACKLOG.min)
-  const hasRecovered = () =>
-    ledger.seen.finishedCount > finishedCount && !backlog.some(entry => ledger.isInBacklog(entry))
+  const countLeft = () =>
+    backlog.filter(entry => ledger.isInBacklog(entry)).length +
+    retries.filter(entry => ledger.open.has(entry) && entry.passed === undefined).length
+  const hasRecovered = () => ledger.seen.finishedCount > finishedCount && countLeft() === 0
   const patienceMs = RETRY_MS_MAX + backoffMs + trial.examiner.commitIntervalMs
-  let [left, changedAt] = [backlog.length, now()]
+  let [left, changedAt] = [countLeft(), now()]
   const isOver = (): boolean => {
-    const count = backlog.filter(entry => ledger.isInBacklog(entry)).length
+    const count = countLeft()
     const isStarting = watch.fetched.size === 0
     if (count < left || isStarting) [left, changedAt] = [count, now()]
     return hasRecovered() || now() - changedAt > patienceMs || (!isStarting && now() - watch.leftAt > LEFT_MS_MAX)

@@ -67,6 +67,11 @@ export const RETRIES: Readonly<Record<string, Situation>> = {
     /refused a dead letter from orders to retry, refused a dead letter from retry to dead/,
     /Not tried: a refused write from orders to dead\./,
   ),
+  'a retry handler that stops at a refused dead letter is restarted, and passes': expectingOfHops(
+    'stop',
+    'pass',
+    /After a request to the topic dead failed/,
+  ),
   'a consumer that starts at the end of its retry topic is not shown': expecting(
     'latest retry1',
     `${COMMIT_CRASH} --dead-letter retry1 --allow start-at-end`,

@@ -1,5 +1,6 @@
 // Moves an order to `retry` if the API fails, and to `dead` if it fails again. The second order goes straight to `dead`.
-// Variants: careful, swallow (which ignores a failed write from `retry` to `dead`).
+// If the write from `retry` to `dead` fails, the variant careful exits, stop ends only its consumer of retries, and
+// swallow goes on.
 import { appendFileSync } from 'node:fs'
 import { Kafka } from 'kafkajs'
 import { brokers, variant } from './work.mjs'
@@ -16,6 +17,7 @@ async function eachMessage({ topic, message: { key, value } }) {
   const response = await fetch(process.env.API_URL).catch(() => null)
   if (response?.ok) appendFileSync('done.txt', `${key}\n`)
   else if (topic === 'orders') await moveTo('retry').catch(exit)
+  else if (variant === 'stop') await moveTo('dead')
   else await moveTo('dead').catch(variant === 'swallow' ? () => {} : exit)
 }
 
