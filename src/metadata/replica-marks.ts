@@ -48,5 +48,9 @@ export function hasDynamicMinIsr({ configs }: MetadataImage): boolean {
 
 /** Whether a controller runs Kafka. It would neither write nor read the marks. */
 export function hasKafkaController({ controllers }: ClusterImage): boolean {
-  return [...controllers.values()].some(({ features }) => !features.some(({ name }) => name.startsWith('ottla.')))
+  return [...controllers.values()].some(runsKafka)
+}
+
+export function runsKafka({ features }: { readonly features: readonly { readonly name: string }[] }): boolean {
+  return !features.some(({ name }) => name.startsWith('ottla.'))
 }

@@ -7,6 +7,7 @@ import { type MetadataImage, ResourceType } from './image.js'
 import { configRecord } from './image-to-records.js'
 import type { MetadataRecord } from './record.js'
 import { flagFeature, hasFeature } from './registration/flag-features.js'
+import { runsKafka } from './replica-marks.js'
 
 /** Nodes write marks with IncrementalAlterConfigs for this resource, on a controller listener. */
 export const SEED_MARKS = { resourceType: ResourceType.BROKER_LOGGER, resourceName: 'ottla.seed' } as const
@@ -25,10 +26,13 @@ export function seedMarkRecord({ name, value }: { readonly name: string; readonl
 
 /**
  * Returns what a controller writes when it takes over from a version without marks. In any order of an upgrade,
- * the last active controller of that version still has its old registration at that moment.
+ * the last active controller of that version still has its old registration at that moment. A Kafka controller
+ * is no such evidence, and its snapshots would omit the record.
  */
 export function unmarkedPastRecords(image: Pick<MetadataImage, 'configs' | 'cluster'>): MetadataRecord[] {
-  const isUpgrade = [...image.cluster.controllers.values()].some(one => !hasFeature(one, SEED_FEATURE))
+  const isUpgrade = [...image.cluster.controllers.values()].some(
+    one => !runsKafka(one) && !hasFeature(one, SEED_FEATURE),
+  )
   return isUpgrade && !seedMarksOf(image).has(UNMARKED_PAST)
     ? [seedMarkRecord({ name: UNMARKED_PAST, value: 'true' })]
     : []
