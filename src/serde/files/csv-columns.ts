@@ -143,8 +143,16 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
     headers
       .filter(({ index }) => cells[index] !== null)
       .map(({ index, steps }) => ({ key: steps[0]!, value: Buffer.from(cells[index]!) }))
+  // Only an export of whole records proves that an empty cell was a tombstone.
+  let doubtsTombstone = wholes.value !== undefined && options.nullCells === undefined
   const read = (given: Row) => {
     const cells = plain(given)
+    if (doubtsTombstone && cells[wholes.value!] === null) {
+      doubtsTombstone = false
+      options.note(
+        'an empty value is read as a tombstone, which deletes its key. If it is one, add --null-cells unquoted',
+      )
+    }
     return {
       key: key(cells),
       value: value(cells),

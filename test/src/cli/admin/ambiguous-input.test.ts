@@ -63,6 +63,12 @@ const DOUBTFUL = [
     explicit: '--null-cells unquoted',
   },
   {
+    what: 'an empty cell in the column `value`',
+    flags: '--key-column key',
+    input: 'key,value\na,\n',
+    explicit: '--null-cells unquoted',
+  },
+  {
     what: 'a record of rpk without a value',
     flags: '--format records',
     input: `{"topic":"table","key":"a","timestamp":${Date.now()},"partition":0,"offset":0}\n`,
@@ -101,4 +107,17 @@ test('a file is refused before its first record is written, although the doubt c
   const text = `${`${line({ value: 'x'.repeat(1000) })}\n`.repeat(1200)}${line({})}\n`
   await fails(`produce table --file ${join(folderWith(t, { 'rpk.jsonl': text }), 'rpk.jsonl')}`, 1, /tombstones/)
   assert.deepEqual(await values('table'), ['old'])
+})
+
+test('a file with a late empty line for --key is refused before its first record is written', async t => {
+  const { fails, values } = await begin(t)
+  await fails(`produce table -k a --file ${join(folderWith(t, { 'a.txt': 'hello\n\n' }), 'a.txt')}`, 1, /--tombstone/)
+  assert.deepEqual(await values('table'), ['old'])
+})
+
+test('the tombstone of a CSV export goes into a compacted topic without a flag', async t => {
+  const { ok, values } = await begin(t)
+  await ok('produce table --tombstone -k a')
+  await ok('produce table --format csv', { input: await ok('consume table --csv') })
+  assert.deepEqual(await values('table'), ['old', null, 'old', null])
 })
