@@ -7,7 +7,7 @@ import { Peer, PeerError } from '../peers/peer.js'
 import { type Address, addressText } from '../runtime/host-addresses.js'
 import { createNodeClock } from '../runtime/node/clock.js'
 import { createNodeNetwork } from '../runtime/node/network.js'
-import type { Network, Timer } from '../runtime/ports.js'
+import type { Connection, Network, Timer } from '../runtime/ports.js'
 import { checked, Failure, Status } from './failure.js'
 
 /**
@@ -81,6 +81,8 @@ export class Connections {
   readonly #links = new Map<string, Promise<Link>>()
   /** For each address, the number of requests in progress on each connection for copies. */
   readonly #copyLoads = new Map<string, number[]>()
+  /** The connections that are in their handshake. One to a hung broker would keep the process alive after `close`. */
+  readonly #opening = new Set<Connection>()
   #isClosed = false
 
   constructor(settings: ClientSettings) {
@@ -137,6 +139,7 @@ export class Connections {
 
   close(): void {
     this.#isClosed = true
+    for (const connection of this.#opening) connection.destroy()
     for (const link of this.#links.values()) link.then(({ peer }) => peer.close()).catch(() => {})
   }
 
@@ -144,21 +147,27 @@ export class Connections {
     const { clientId, timeoutMs, security } = this.#settings
     const clock = this.#clock
     let limit: Timer | undefined
+    let opened: Connection | undefined
     // Enforce the user's timeout on the TLS and SASL handshakes, because the dialer's own limit may be longer.
     const connect: Network['connect'] = async options => {
       const connection = await this.#network.connect(options)
+      opened = connection
+      this.#opening.add(connection)
       limit = clock.at(clock.now() + timeoutMs, () => connection.destroy())
       return connection
     }
     const dialer = createDialer({ network: { ...this.#network, connect }, clock, security: () => security })
     // Connecting may take a third of the timeout, so that time remains to try other brokers.
     const options = { host, port, clientId, connectTimeoutMs: Math.ceil(timeoutMs / 3), requestTimeoutMs: timeoutMs }
-    const peer = await Peer.connect(dialer, clock, options).finally(() => limit?.cancel())
+    let peer: Peer | undefined
     try {
+      peer = await Peer.connect(dialer, clock, options).finally(() => limit?.cancel())
       return { peer, apiKeys: checked(await peer.send(ApiVersions, 0, {}), peer.address).apiKeys }
     } catch (error) {
-      peer.close()
+      peer?.close()
       throw error
+    } finally {
+      this.#opening.delete(opened!)
     }
   }
 }

@@ -2,7 +2,7 @@ import { expectNotHalfRestored, mayBeHalfRestored } from './admin/copy-states.js
 import { checked } from './failure.js'
 import { EARLIEST, LATEST, listFromLeader } from './leader-requests.js'
 import { nameOf, type TopicPartition, toLeaders } from './partitions.js'
-import type { Transport } from './transport.js'
+import type { PartitionWithLeader, Transport } from './transport.js'
 
 export { EARLIEST, LATEST }
 
@@ -34,12 +34,23 @@ export async function listOffsets(
   const distinct = [...new Map(partitions.map(partition => [nameOf(partition), partition])).values()]
   const entries = await toLeaders(transport, distinct, async led => {
     if (led[0]!.leader === null && skipsOffline) return []
-    const results = await listFromLeader(transport, led, timestamp, isCommitted)
-    const failed = led.filter((_, at) => mayBeHalfRestored(results[at]!))
-    await expectNotHalfRestored(transport, failed)
-    return led.map(nameOf).map((name, at) => [name, checked(results[at]!, name).offset] as const)
+    const offsets = await listLedOffsets(transport, led, timestamp, isCommitted)
+    return led.map((one, at) => [nameOf(one), offsets[at]!] as const)
   })
   return new Map(entries)
+}
+
+/** Like `listOffsets`, but asks one leader once. */
+export async function listLedOffsets(
+  transport: Transport,
+  led: readonly PartitionWithLeader[],
+  timestamp: number,
+  isCommitted?: boolean,
+): Promise<number[]> {
+  const results = await listFromLeader(transport, led, timestamp, isCommitted)
+  const failed = led.filter((_, at) => mayBeHalfRestored(results[at]!))
+  await expectNotHalfRestored(transport, failed)
+  return led.map((one, at) => checked(results[at]!, nameOf(one)).offset)
 }
 
 export async function listRanges(

@@ -10,14 +10,18 @@ import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { asBuffer } from '#protocol/records/compression/compression.js'
 import { entryOf, sum } from '../base/lists.js'
-import { readRanges } from './consumer.js'
+import { withTimeout } from '../runtime/node/real-time.js'
 import { Failure, nullIfFailure } from './failure.js'
-import { EARLIEST, LATEST, type LogRange, listOffsets } from './offsets.js'
+import { readKeys } from './key-reader.js'
+import type { FetchPosition } from './leader-requests.js'
+import { EARLIEST, LATEST, type LogRange, listLedOffsets } from './offsets.js'
 import { PARTITIONER_NAMES, PARTITIONERS, type PartitionerName, partitionOfKey } from './partitioners.js'
-import { nameOf, type TopicPartition } from './partitions.js'
-import type { Transport } from './transport.js'
+import { toLeaders } from './partitions.js'
+import type { PartitionWithLeader, Transport } from './transport.js'
 
-/** The first sample of the newest records. It usually leaves only one partitioner. */
+/** How long a write waits for what it reads first. A quota or a hung node must not hold it up for longer. */
+const LOOK_MS = 3000
+/** The first sample of each leader's newest records. In a stream, it usually leaves only one partitioner. */
 const GLANCE = { partitions: 16, recordsEach: 20 }
 /** The limits of the second sample, which all partitions share. */
 const SEARCH = { records: 50_000, bytes: 32 * 1024 * 1024 }
@@ -43,8 +47,16 @@ interface Misfit {
   readonly partition: number
 }
 
+type LedRange = LogRange & Omit<FetchPosition, 'offset'>
+
+/** Waits for a read that precedes a write. Rejects with Failure if it takes too long, without cancelling it. */
+export function briefly<T>(reading: Promise<T>): Promise<T> {
+  return withTimeout(LOOK_MS, reading, () => new Failure(`they were not read within ${LOOK_MS / 1000} s`))
+}
+
 export class TopicPartitioner {
   readonly #topic: string
+  readonly #topicId: string
   readonly #count: number
   /** The partitions of each key that was read, by its bytes in Latin-1. */
   readonly #places = new Map<string, number[]>()
@@ -59,11 +71,15 @@ export class TopicPartitioner {
   /** The number of keys that are in several partitions. */
   #splitKeys = 0
   #isComplete = true
-  #isCompacted = false
+  /** Null if the user may not read the topic's configs, and undefined until we know. */
+  #isCompacted: boolean | null | undefined
+  /** Whether a leader has sent records, or has none. */
+  #hasAnswer = false
   #failure: Failure | null = null
 
-  constructor(topic: string, partitionCount: number) {
-    this.#topic = topic
+  constructor(topic: { readonly name: string; readonly id: string }, partitionCount: number) {
+    this.#topic = topic.name
+    this.#topicId = topic.id
     this.#count = partitionCount
     // The two forms of murmur2 differ in the highest bit, which no remainder of a power of two depends on.
     const isPowerOfTwo = (partitionCount & (partitionCount - 1)) === 0
@@ -71,22 +87,37 @@ export class TopicPartitioner {
     this.#misfits = new Map(names.map(name => [name, []]))
   }
 
-  /** Reads the topic's newest records. Call it before `place`, and again to learn from records that came later. */
+  /** Whether `place` may have a doubt about some key. */
+  get mayDoubt(): boolean {
+    return this.#isUnread || this.#trusted.length !== 1
+  }
+
+  /** Whether the topic has so few keys that later ones may show another partitioner. */
+  get lacksKeys(): boolean {
+    return this.#failure === null && !this.#isProven
+  }
+
+  /** Reads some of the topic's records. Call it before `place`, and again to learn from records that came later. */
   async read(transport: Transport): Promise<void> {
     if (this.#count === 1) return
     this.#failure = null
+    const all = Array.from({ length: this.#count }, (_, partition) => ({ topic: this.#topic, partition }))
+    const end = new AbortController()
     try {
-      await this.#sample(transport)
+      // Each leader is read independently, so the keys of the others count even if one of them hangs.
+      await briefly(toLeaders(transport, all, led => this.#sample(transport, led, end.signal).then(() => [])))
     } catch (error) {
       if (!(error instanceof Failure)) throw error
       this.#failure = error
       this.#isComplete = false
+    } finally {
+      end.abort()
     }
     this.#exact = this.#findExact()
     const isExplained = this.#exact[0] === 'murmur2' || (this.#exact.length > 0 && this.#isProven)
     this.#keepsPlaces = false
     if (isExplained) this.#trusted = this.#exact
-    else this.#allowForMisfits(await readIsCompacted(transport, this.#topic))
+    else this.#allowForMisfits()
     if (this.#trusted[0] === 'murmur2') this.#trusted = ['murmur2']
   }
 
@@ -99,45 +130,65 @@ export class TopicPartitioner {
     if (stored !== undefined) return { partition: choices.find(one => stored.includes(one)) ?? stored.at(-1)! }
 
     const partition = choices[0]!
-    const isUnread = this.#failure !== null && this.#places.size === 0
-    const isKnown = !isUnread && (isTrusted || this.#exact.length > 0) && choices.every(one => one === partition)
-    return isKnown ? { partition } : { partition: partitionOfKey(bytes, this.#count), doubt: this.#doubt(isUnread) }
+    const isKnown = !this.#isUnread && (isTrusted || this.#exact.length > 0) && choices.every(one => one === partition)
+    return isKnown ? { partition } : { partition: partitionOfKey(bytes, this.#count), doubt: this.#doubt() }
   }
 
-  async #sample(transport: Transport): Promise<void> {
-    const all = Array.from({ length: this.#count }, (_, partition) => ({ topic: this.#topic, partition }))
-    const ends = await listOffsets(transport, all, LATEST, { skipsOffline: true })
-    this.#isComplete &&= ends.size === all.length
-    const searchedOf = ({ partition }: TopicPartition) => this.#searched.get(partition) ?? 0
-    const unread = all.filter(one => (ends.get(nameOf(one)) ?? 0) > searchedOf(one))
-    if (unread.length === 0) return
-    const starts = await listOffsets(transport, unread, EARLIEST)
-    const ranges = unread
-      .map(one => ({ ...one, start: Math.max(starts.get(nameOf(one))!, searchedOf(one)), end: ends.get(nameOf(one))! }))
-      .filter(({ start, end }) => start < end)
+  async #sample(transport: Transport, led: readonly PartitionWithLeader[], signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted()
+    this.#isComplete &&= led[0]!.leader !== null
+    if (led[0]!.leader === null) return
+    const ranges = await this.#listUnread(transport, led)
+    this.#hasAnswer ||= ranges.length === 0
+    if (ranges.length === 0) return
+    this.#isCompacted ??= await readIsCompacted(transport, this.#topic)
 
+    const read = (some: readonly LedRange[], recordsEach: number) =>
+      this.#readNewest(transport, some, { recordsEach, portion: led.length / this.#count, signal })
     if (sum(ranges.map(({ start, end }) => end - start)) > GLANCE.recordsEach) {
-      await this.#readNewest(transport, ranges.slice(0, GLANCE.partitions), GLANCE.recordsEach)
-      if (this.#places.size === 0 || (this.#findExact().length === 1 && this.#isProven)) return
+      await read(ranges.slice(0, GLANCE.partitions), GLANCE.recordsEach)
+      if (!this.#isCompacted && this.#findExact().length === 1 && this.#isProven) {
+        this.#isComplete = false
+        return
+      }
     }
-    // Compaction leaves most offsets empty, and the newest may all have one key. So a table is read from its start.
-    const share = Math.floor(SEARCH.records / this.#count) || 1
-    const isLong = ranges.some(({ start, end }) => end - start > share)
-    const isTable = isLong && (await readIsCompacted(transport, this.#topic))
-    const isWhole = await this.#readNewest(transport, ranges, isTable ? Infinity : share)
+    // In a table, an old record is as valid as a new one, and may come from another client. So we begin at its start.
+    const isWhole = await read(ranges, this.#isCompacted ? Infinity : Math.floor(SEARCH.records / this.#count) || 1)
     this.#isComplete &&= isWhole
     for (const { partition, end } of ranges) this.#searched.set(partition, end)
   }
 
-  /** Reads the last records of each range. Returns whether those were all. */
-  async #readNewest(transport: Transport, ranges: readonly LogRange[], recordsEach: number): Promise<boolean> {
+  async #listUnread(transport: Transport, led: readonly PartitionWithLeader[]): Promise<LedRange[]> {
+    const ends = await listLedOffsets(transport, led, LATEST)
+    const searched = led.map(({ partition }) => this.#searched.get(partition) ?? 0)
+    if (ends.every((end, at) => end <= searched[at]!)) return []
+    const starts = await listLedOffsets(transport, led, EARLIEST)
+    return led
+      .map((one, at) => ({
+        ...one,
+        topicId: this.#topicId,
+        start: Math.max(starts[at]!, searched[at]!),
+        end: ends[at]!,
+      }))
+      .filter(({ start, end }) => start < end)
+  }
+
+  /** Reads the last records of each range, within a `portion` of the limits. Returns whether those were all. */
+  async #readNewest(
+    transport: Transport,
+    ranges: readonly LedRange[],
+    { recordsEach, portion, signal }: { recordsEach: number; portion: number; signal: AbortSignal },
+  ): Promise<boolean> {
     const cursors = ranges.map(range => ({ ...range, offset: Math.max(range.start, range.end - recordsEach) }))
-    let [records, bytes] = [0, 0]
-    for await (const { key, value, partition } of readRanges(transport, cursors)) {
-      // librdkafka sends an empty key to a random partition, like a missing one.
-      if (key?.length) this.#add(asBuffer(key), partition)
-      bytes += (key?.length ?? 0) + (value?.length ?? 0)
-      if (++records > SEARCH.records || bytes > SEARCH.bytes || this.#places.size >= KEYS_MAX) return false
+    let [recordsLeft, bytesLeft] = [SEARCH.records * portion, SEARCH.bytes * portion]
+    for await (const { partition, records } of readKeys(transport, cursors, signal)) {
+      this.#hasAnswer = true
+      for (const { key, value } of records) {
+        // librdkafka sends an empty key to a random partition, like a missing one.
+        if (key?.length) this.#add(asBuffer(key), partition)
+        bytesLeft -= (key?.length ?? 0) + (value?.length ?? 0)
+        if (--recordsLeft < 0 || bytesLeft < 0 || this.#places.size >= KEYS_MAX) return false
+      }
     }
     return ranges.every(({ start, end }) => end - start <= recordsEach)
   }
@@ -161,13 +212,18 @@ export class TopicPartitioner {
     return this.#count ** this.#places.size >= PROOF_ODDS
   }
 
+  /** Whether the read has failed before the keys could speak for or against Java's partitioner. */
+  get #isUnread(): boolean {
+    return this.#failure !== null && !this.#isProven && this.#exact[0] === 'murmur2'
+  }
+
   /** The partitioners that explain all keys, if that is unlikely to be chance. */
   get #hinted(): readonly PartitionerName[] {
     return this.#count ** this.#places.size >= HINT_ODDS ? this.#exact : []
   }
 
   /** Trusts the partitioners whose misfits are a few strays, or were written when the topic had fewer partitions. */
-  #allowForMisfits(isCompacted: boolean | null): void {
+  #allowForMisfits(): void {
     const { size } = this.#places
     const earlierCounts = Array.from({ length: this.#count - 1 }, (_, at) => at + 1)
     const earlierCountOf = (name: PartitionerName) =>
@@ -181,17 +237,17 @@ export class TopicPartitioner {
     // Added partitions move a key for all producers, and we follow them. In a table, that would leave the old value.
     const [best] = this.#trusted
     const hasGrown = best !== undefined && this.#exact.length === 0 && (earlierCountOf(best) ?? 1) > 1
-    this.#keepsPlaces = !hasGrown || isCompacted !== false
-    this.#isCompacted = isCompacted === true
+    this.#keepsPlaces = !hasGrown || this.#isCompacted !== false
   }
 
-  #doubt(isUnread: boolean): Doubt {
+  #doubt(): Doubt {
     const message = (cause: string) => `${cause}, so a key may end up in two partitions`
-    if (isUnread) {
+    if (this.#isUnread) {
       // Writing needs no permission to read, and the lack of one is no sign of another partitioner.
       const isDenied = this.#failure!.code === ErrorCode.TOPIC_AUTHORIZATION_FAILED
       const cause = isDenied ? 'this user may not read them' : this.#failure!.message.replace(/\.$/, '')
-      return { message: message(`the keys of ${this.#topic} are unknown (${cause})`), isHarmful: !isDenied }
+      const isHarmful = !isDenied && !this.#hasAnswer
+      return { message: message(`the keys of ${this.#topic} are unknown (${cause})`), isHarmful }
     }
     const { size } = this.#places
     const rivals = this.#trusted.length > 0 ? this.#trusted : this.#hinted
@@ -205,10 +261,11 @@ export class TopicPartitioner {
     // A stream has no order to lose if it surely lacks the key, or if its producers spread each key anyway.
     // A handful of keys in a table were probably placed by hand, and are no sign of a custom partitioner.
     const isHarmless = this.#isComplete || this.#splitKeys * KEYS_PER_STRAY > size
-    return {
-      message: message(`no known partitioner explains the keys of ${this.#topic}`),
-      isHarmful: (this.#isCompacted && size >= KEYS_PER_STRAY) || !isHarmless,
-    }
+    const cause =
+      this.#exact.length > 0
+        ? `the keys of ${this.#topic} do not fit Java's partitioner, but are too few to show another`
+        : `no known partitioner explains the keys of ${this.#topic}`
+    return { message: message(cause), isHarmful: (this.#isCompacted === true && size >= KEYS_PER_STRAY) || !isHarmless }
   }
 }
 

@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
 import { murmur2 } from '#src/base/hashes.js'
-import { startBrokerFor } from '../../support/system/started-nodes.js'
+import { folderWith } from '../../support/system/scratch-folder.js'
+import { startBrokerFor, startClusterFor } from '../../support/system/started-nodes.js'
+import { startProducer } from '../../support/transactional-producer.js'
 import { commandsFor } from '../cli/admin/run.js'
 import { callsTo } from '../services/console/api/messages/console-calls.js'
 
@@ -254,4 +258,117 @@ test('the test API forgets the records of a topic at a reset', async t => {
   await fill(librdkafka)
   await own.reset()
   await fill(java)
+})
+
+test('records without a key do not hide the older keys', async () => {
+  const topic = await filled(OLD, librdkafka)
+  await kafka.produce(
+    topic,
+    [0, 1, 2, 3, 4, 5].flatMap(partition => Array(25).fill({ value: 'old', partition })),
+  )
+  await produce(topic, NEW)
+  await expectPlaces(topic, NEW, librdkafka)
+})
+
+const OTHERS = Array.from({ length: 240 }, (_, at) => `other${at}`)
+
+test('a key of a table replaces its value, although another tool has written the newest records', async () => {
+  const topic = await filled(OLD, librdkafka, COMPACTED)
+  await put(topic, OTHERS, java)
+  await produce(topic, OLD)
+  await expectPlaces(topic, OLD, librdkafka)
+})
+
+async function transact(topic: string, keys: readonly string[], choose: Choose) {
+  const producer = await startProducer(() => [kafka.bootstrapServers], topic, 2)
+  for (const key of keys) {
+    producer.recordKey = Buffer.from(key)
+    await producer.send(topic, choose(key), Array(10).fill('old'))
+  }
+  return producer
+}
+
+test('aborted records have no say', async () => {
+  const topic = await filled(OLD, librdkafka)
+  await (await transact(topic, OTHERS.slice(0, 30), java)).end(false)
+  await produce(topic, NEW)
+  await expectPlaces(topic, NEW, librdkafka)
+})
+
+test('an open transaction hides no keys', async () => {
+  const topic = await filled([], java)
+  const producer = await transact(topic, OLD, librdkafka)
+  await produce(topic, NEW)
+  await producer.end(true)
+  await expectPlaces(topic, NEW, librdkafka)
+})
+
+test('a key that fits other partitioners by chance is called too little evidence', async () => {
+  const key = KEYS.find(
+    one => librdkafka(one) > 0 && [1, 2, 3, 4, 5, 6].every(n => javaWith(n)(one) !== librdkafka(one)),
+  )!
+  const topic = await filled([key], librdkafka)
+  await fails(`produce ${topic} --key-separator :`, 0, /^Warning: .*too few.*murmur2 is used/, linesOf(OTHERS))
+})
+
+for (const [name, text] of Object.entries({
+  'lines.txt --key-separator :': `${OLD[0]}:new\nfresh:new\n`,
+  'rows.csv': `key,value\n${OLD[0]},new\nfresh,new\n`,
+})) {
+  test(`${name} is refused as a whole if a later key has no partition`, async t => {
+    const topic = await filled(OLD, custom, COMPACTED)
+    const file = join(folderWith(t, { [name.split(' ')[0]!]: text }), name)
+    await fails(`produce ${topic} --force --file ${file}`, 1, /nothing was written.*no known partitioner/)
+    await expectPlaces(topic, [], custom)
+  })
+}
+
+test('a pipe that was opened on an empty topic follows the producers that came meanwhile', async t => {
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() })
+  const topic = await filled([], java)
+  const input = new PassThrough()
+  const isReading = new Promise(resolve => input.on('newListener', name => name === 'readable' && resolve(name)))
+  const writing = ok(`produce ${topic} --key-separator :`, { input })
+  await isReading
+  await put(topic, OLD, librdkafka)
+  t.mock.timers.tick(2000)
+  input.end(linesOf(NEW).input)
+  await writing
+  await expectPlaces(topic, NEW, librdkafka)
+})
+
+test('a quota for consumers does not hold up a key', { timeout: 25_000 }, async t => {
+  const own = await startBrokerFor(t, { topics: { table: { partitions: 6, config: COMPACTED } } })
+  const records = KEYS.map(key => ({ key, value: 'x'.repeat(50_000), partition: librdkafka(key) }))
+  await own.produce('table', records)
+  const { ok } = commandsFor(own)
+  await ok('configs set --user ANONYMOUS consumer_byte_rate=20000')
+  const key = KEYS.find(one => java(one) !== librdkafka(one))!
+  await ok(`produce table --key ${key}`, { input: 'new\n' })
+  const written = (await own.records('table', { metadata: true })).find(({ value }) => value === 'new')
+  assert.equal(written?.partition, librdkafka(key))
+})
+
+test('a node that hangs does not hold up the key of another node', { timeout: 25_000 }, async t => {
+  const cluster = await startClusterFor(t, { brokers: 2 })
+  const { ok } = commandsFor({ bootstrapServers: cluster.bootstrapServers.split(',')[0]! })
+  await ok('topics create table --partitions 6 -r 1 -c cleanup.policy=compact')
+  await cluster.produce(
+    'table',
+    KEYS.map(key => ({ key, value: 'old', partition: librdkafka(key) })),
+  )
+  const { partitions } = JSON.parse(await ok('topics describe table --json'))[0]
+  const key = KEYS.find(one => java(one) !== librdkafka(one) && partitions[librdkafka(one)].leader === 1)!
+  const fault = cluster.fault({ api: 'ListOffsets', nodeId: 2, noResponse: true })
+  await ok(`produce table --key ${key}`, { input: 'new\n' })
+  fault.remove()
+  const written = (await cluster.records('table', { metadata: true })).find(({ value }) => value === 'new')
+  assert.equal(written?.partition, librdkafka(key))
+})
+
+test('a topic whose records do not arrive refuses a key, and tells why', { timeout: 25_000 }, async t => {
+  const topic = await filled(OLD, librdkafka)
+  const fault = kafka.fault({ api: 'Fetch', topic, noResponse: true })
+  t.after(() => fault.remove())
+  await fails(`produce ${topic} --key-separator :`, 1, /not read within 3 s.*--partitioner/, linesOf(NEW))
 })

@@ -7,6 +7,9 @@ import { createKeylessChooser } from '../../../kafka-client/producer.js'
 import { TopicPartitioner } from '../../../kafka-client/topic-partitioner.js'
 import type { AdminSession } from '../session.js'
 
+/** If the input pauses for this long, other producers may have written the first keys of the topic. */
+const PAUSE_MS = 1000
+
 /** Chooses partitions for `produce` and `replay`: by --partitioner, or else as the topic's records show. */
 export class PartitionChooser {
   readonly #session: AdminSession
@@ -14,23 +17,29 @@ export class PartitionChooser {
   readonly #flag: PartitionerName | undefined
   readonly #partitioner: TopicPartitioner
   readonly #chooseKeyless: (record: NewRecord) => number
-  #isReady: boolean
+  /** When the last key arrived. */
+  #keyAtMs: number | null = null
   #hasWarned = false
 
   constructor(session: AdminSession, topic: Topic, flag: PartitionerName | undefined) {
     this.#session = session
     this.#count = topic.partitions.length
     this.#flag = flag
-    this.#partitioner = new TopicPartitioner(topic.name, this.#count)
+    this.#partitioner = new TopicPartitioner(topic, this.#count)
     this.#chooseKeyless = createKeylessChooser(this.#count)
-    this.#isReady = flag !== undefined
   }
 
-  /** Reads the topic before the first key. Returns no promise if `choose` needs nothing. */
-  prepare(hasKey: boolean): Promise<void> | undefined {
-    if (this.#isReady || !hasKey) return undefined
-    this.#isReady = true
-    return this.#partitioner.read(this.#session.client)
+  /** Whether `choose` may throw, by what is known of the topic so far. */
+  get mayRefuse(): boolean {
+    return this.#partitioner.mayDoubt
+  }
+
+  /** Reads the topic before the first key, and again after a pause. Returns no promise if `choose` needs nothing. */
+  prepare(hasKey: boolean, nowMs = 0): Promise<void> | undefined {
+    if (!hasKey || this.#flag !== undefined) return undefined
+    const isDue = this.#keyAtMs === null || (nowMs - this.#keyAtMs > PAUSE_MS && this.#partitioner.lacksKeys)
+    this.#keyAtMs = nowMs
+    return isDue ? this.#partitioner.read(this.#session.client) : undefined
   }
 
   /** Throws Failure if the user must choose. */

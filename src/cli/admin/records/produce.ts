@@ -27,7 +27,7 @@ import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
-import { expectNoDoubt, mayReplaceValues, refusingDoubts } from './doubtful-input.js'
+import { mayReplaceValues, refusingDoubts } from './doubtful-input.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
 import { ImportedRecord, ImportProgress, lineText } from './import-progress.js'
 import { PartitionChooser } from './partition-chooser.js'
@@ -74,8 +74,8 @@ interface Sink {
   add(record: ImportedRecord, partition: number, isDoubtful: boolean): Promise<void> | void
   /** Handles an invalid record. It may throw to end the import. */
   refuse(message: string, error: FormatError): void
-  /** Whether to stop at plain data, because the sink looks only for what such data cannot have. */
-  readonly skipsPlainData?: boolean
+  /** Whether the sink needs no records after this one. */
+  isDone?(entry: InputEntry): boolean
   /** Called after each chunk of the input. */
   pause(): Promise<void> | void
 }
@@ -121,7 +121,12 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   // If the flags promise keys, look at the topic while we wait for its configs anyway.
   const hasKeys = format === 'lines' && (options.key ?? options.keySeparator) !== undefined
   const looksAhead = hasKeys && options.partition === undefined && !options.tombstone
-  const [rules] = await Promise.all([readTopicRules(session.client, name), partitions.prepare(looksAhead)])
+  const readingRules = readTopicRules(session.client, name)
+  const [rules, isReplacing] = await Promise.all([
+    readingRules,
+    readingRules.then(found => !options.force && mayReplaceValues(session.client, topic, found)),
+    partitions.prepare(looksAhead, Date.now()),
+  ])
   const target = { topic: name, partitionCount: topic.partitions.length, rules, partitioner, remedies: REMEDIES }
   const warnings = new ImportCheck(target, ({ kind, message }) => {
     const place = kind === 'partition' || options.raw ? '' : lineText(progress)
@@ -134,9 +139,8 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
   const isRedirected = file === '-' && typeof fd === 'number' && isStoredFile(fd)
   const isFile = file === '-' ? isRedirected : statSync(file, { throwIfNoEntry: false })?.isFile() === true
   const mayExpire = rules?.cleanupPolicy.delete !== false && !options.allowExpiry
-  const hasLimit = format !== 'lines' || (rules !== null && limitsSize(rules))
-  const isReadTwice = isFile && mayExpire && hasLimit && !options.dryRun && !options.raw
-  const isReplacing = !options.force && (await mayReplaceValues(session.client, topic, rules))
+  const mayRefuseAny = () => isReplacing || partitions.mayRefuse || (mayExpire && rules !== null && limitsSize(rules))
+  const isReadTwice = isFile && (format !== 'lines' || mayRefuseAny()) && !options.dryRun && !options.raw
   const storedBeforeMs = isFile ? Infinity : Date.now()
   const run = {
     session,
@@ -151,11 +155,14 @@ export async function produce(session: AdminSession, options: ProduceOptions, na
     progress,
     cluster,
     storedBeforeMs,
-    reread: (isReadTwice || isReplacing) && isRedirected ? rereadable(fd) : null,
+    reread: isReadTwice && isRedirected ? rereadable(fd) : null,
   }
   if (options.tombstone) return writeTombstones(run, () => inputOf(run))
-  if (isReplacing && isFile && !options.raw) await expectNoDoubt(name, inputOf(run), reading)
-  if (isReadTwice) await expectNoLoss({ ...run, warnings: new ImportCheck(target, () => {}) })
+  if (isReadTwice) {
+    const quiet = { ...reading, note: isReplacing ? refusingDoubts(name, () => {}) : () => {} }
+    const trial = { ...run, reading: quiet, warnings: new ImportCheck(target, () => {}) }
+    await expectNoLoss(trial, entry => !mayRefuseAny() && (entry.isPlainData === true || !mayExpire))
+  }
   await (options.dryRun ? check(run) : write(run))
 }
 
@@ -181,21 +188,14 @@ export async function findTarget(session: AdminSession, name: string): Promise<T
 }
 
 /** Reads a file once without writing, so that it is refused as a whole. A stream can only stop at such a record. */
-async function expectNoLoss(run: Import): Promise<void> {
-  const { options, rules, reading } = run
-  const progress = new ImportProgress(options.startLine)
+async function expectNoLoss(run: Import, isDone: (entry: InputEntry) => boolean): Promise<void> {
+  const progress = new ImportProgress(run.options.startLine)
   const input = inputOf(run)
   const refuse = (message: string, error: FormatError) => {
     throw error.cause instanceof Failure ? new Failure(`nothing was written. ${message}`, error.cause.status) : error
   }
-  const trial = { ...run, progress, reading: { ...reading, note: () => {} } }
   try {
-    await copy(trial, input, {
-      add: () => {},
-      refuse,
-      pause: () => {},
-      skipsPlainData: rules === null || !limitsSize(rules),
-    })
+    await copy({ ...run, progress }, input, { add: () => {}, refuse, pause: () => {}, isDone })
   } catch (error) {
     // The import itself stops at the same invalid record, and tells how to continue.
     if (!(error instanceof FormatError)) throw error
@@ -297,7 +297,6 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
     // These records have arrived together, so one reading of the clock serves them all.
     const nowMs = Date.now()
     for (const entry of entries) {
-      if (sink.skipsPlainData && entry.isPlainData) return
       try {
         if (!progress.enter(entry)) continue
         const given = entry.read()
@@ -322,10 +321,11 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
           run.reading.note(`an empty value does not delete its key. ${TOMBSTONE_HINT}`)
         }
         const isPlaced = options.partition !== undefined || keptPartition(run, given) !== null
-        const preparing = run.partitions.prepare(encoded.key !== null && !isPlaced)
+        const preparing = run.partitions.prepare(encoded.key !== null && !isPlaced, nowMs)
         if (preparing !== undefined) await preparing
         const sending = deliver(run, given, encoded, sink, nowMs)
         if (sending !== undefined) await sending
+        if (sink.isDone?.(entry)) return
       } catch (error) {
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.

@@ -21,7 +21,7 @@ class KeyPlacer {
 
   constructor(topic: TopicImage) {
     this.#topic = topic
-    this.#partitioner = new TopicPartitioner(topic.name, topic.partitions.length)
+    this.#partitioner = new TopicPartitioner(topic, topic.partitions.length)
     this.#knownEnds = topic.partitions.map(() => 0)
   }
 

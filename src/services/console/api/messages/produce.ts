@@ -52,7 +52,7 @@ export async function produce(
 async function choosePartition(client: Transport, topic: Topic, record: NewRecord, chosen: number | undefined) {
   const count = topic.partitions.length
   if (record.key === null) return { partition: chosen ?? createKeylessChooser(count)(record) }
-  const partitioner = new TopicPartitioner(topic.name, count)
+  const partitioner = new TopicPartitioner(topic, count)
   await partitioner.read(client)
   const { partition, doubt } = partitioner.place(record.key)
   if (chosen !== undefined) {
