@@ -130,7 +130,7 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
     entryOf(readers, column, () => cellReader(column, sampleOf(column), { mark, dates, hasPaths: !!paths }, options))
   const partReader = (part: Part): ((cells: Row) => PartInput) => {
     const own = fields.filter(({ root }) => root === part)
-    if (own.length === 0) return cells => wholePart(names, cells, wholes[part])
+    if (own.length === 0) return wholeReader(names, wholes[part], part, options)
     const build = objectBuilder(own, 0, readerOf, steps => typeAt(options, part, steps)?.isNullable === true)
     return cells => ({ kind: 'json', text: build(cells) })
   }
@@ -143,16 +143,8 @@ export function rowReader(table: Table, given: ColumnOptions): RowReader {
     headers
       .filter(({ index }) => cells[index] !== null)
       .map(({ index, steps }) => ({ key: steps[0]!, value: Buffer.from(cells[index]!) }))
-  // Only an export of whole records proves that an empty cell was a tombstone.
-  let doubtsTombstone = wholes.value !== undefined && options.nullCells === undefined
   const read = (given: Row) => {
     const cells = plain(given)
-    if (doubtsTombstone && cells[wholes.value!] === null) {
-      doubtsTombstone = false
-      options.note(
-        'an empty value is read as a tombstone, which deletes its key. If it is one, add --null-cells unquoted',
-      )
-    }
     return {
       key: key(cells),
       value: value(cells),
@@ -364,10 +356,19 @@ function objectBuilder(
   }
 }
 
-function wholePart(names: readonly string[], cells: Row, index: number | undefined): PartInput {
-  if (index === undefined || cells[index] === null) return null
-  inField(names[index]!, () => refuseRounded(cells[index]!))
-  return { kind: 'text', text: cells[index]! }
+function wholeReader(names: readonly string[], index: number | undefined, part: Part, options: ColumnOptions) {
+  // Only an export of whole records proves that an empty cell was a tombstone.
+  let doubtsNull = part === 'value' && options.nullCells === undefined
+  return (cells: Row): PartInput => {
+    if (index === undefined) return null
+    if (cells[index] === null) {
+      if (doubtsNull) options.note('an empty value is read as a tombstone. If it is one, add --null-cells unquoted')
+      doubtsNull = false
+      return null
+    }
+    inField(names[index]!, () => refuseRounded(cells[index]!))
+    return { kind: 'text', text: cells[index]! }
+  }
 }
 
 /** Reverses `escapeCell`. A cell that `escapeCell` could not have produced is returned unchanged. */
