@@ -23,7 +23,8 @@ export function encodeSnapshot(state: ProducerState): Buffer {
   writeInt16(buffer, 0, VERSION)
   writeInt32(buffer, 6, state.count)
   let at = HEADER_BYTES
-  for (const entry of state.entries()) {
+  // The order in memory depends on the clock, but a rebuilt snapshot must have the same bytes.
+  for (const entry of [...state.entries()].sort((left, right) => left.producerId - right.producerId)) {
     writeInt64(buffer, at, entry.producerId)
     writeInt16(buffer, at + 8, entry.epoch)
     writeInt32(buffer, at + 10, entry.lastSequence)

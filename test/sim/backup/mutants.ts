@@ -158,7 +158,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     episode: 'restores',
     seed: 5,
     edits: [
-      { file: 'src/tools/backup/restore/log-writer.js', find: 'recordsCount(batches, at) === 0', put: 'false' },
+      { file: 'storage/segment/any-batch.js', find: 'recordsCount(buffer, position) === 0', put: 'false' },
       {
         file: 'src/tools/backup/restore/log-writer.js',
         find: 'this.#fillUpTo(endOffset);',
