@@ -159,7 +159,6 @@ export class LogDirectory {
   #uniqueNames = 0
   /** Whether all logs have been loaded. Only then may `close` write the clean-shutdown marker. */
   #isLoaded = false
-  #isClosed = false
   readonly #cleanShutdown: CleanShutdown | null
   /** The replay of the previous process's journal, until `load` has finished it; undefined before the replay. */
   #replay: Replay | null | undefined
@@ -187,7 +186,7 @@ export class LogDirectory {
       failure,
       path: options.path,
       onFailure: error => {
-        if (!this.#isClosed) this.#failureMarker.write()
+        this.#failureMarker.write()
         options.onFailure?.(this, error)
       },
       onRestored: (path, why) => options.onRestored?.(path, why),
@@ -232,7 +231,7 @@ export class LogDirectory {
 
   /** Whether the directory is closed. Its logs must not be used afterwards. */
   get isClosed(): boolean {
-    return this.#isClosed
+    return this.#environment.isClosed
   }
 
   /** Whether the previous process shut down cleanly. */
@@ -423,7 +422,7 @@ export class LogDirectory {
     const name = folderName(of.topic, of.partition)
     const drop = () => this.io.holdUpOnly(path, () => this.#checkpoints.dropHighWatermark(name))
     this.removals.add(path, dueMs, true, appendedBytes, () => {
-      if (!this.#isClosed) this.#guarded('writing high watermarks', drop)
+      if (!this.isClosed) this.#guarded('writing high watermarks', drop)
     })
   }
 
@@ -604,7 +603,7 @@ export class LogDirectory {
     highWatermarkOf: (log: PartitionLog) => number | null,
     onProgress?: CloseProgress,
   ): Promise<void> {
-    if (this.#isClosed) return
+    if (this.isClosed) return
     try {
       if (this.offline !== null) return
       await this.#closeLogs(onProgress)
@@ -623,8 +622,8 @@ export class LogDirectory {
 
   /** Releases everything without writing, as a crash would. */
   abandon(): void {
-    if (this.#isClosed) return
-    this.#isClosed = true
+    if (this.isClosed) return
+    this.#environment.isClosed = true
     this.#resumeCheckpoint.close()
     for (const log of this.#all()) log.release()
     this.#environment.journal.stop(new LogError('KAFKA_STORAGE_ERROR', `${this.path} is closed`))

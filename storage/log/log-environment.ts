@@ -94,6 +94,8 @@ export class LogEnvironment {
   hasAllWrites = false
   /** Whether an earlier process had a disk error, so that the page cache may have bytes that the device lacks. */
   hadFailure = false
+  /** Whether the directory is closed. It then no longer goes offline. */
+  isClosed = false
   /** Bytes appended to all logs since the start, to estimate what is in the page cache. */
   bytesAppended = 0
   /** The part of `bytesAppended` that was in files which have since been removed. */
@@ -132,7 +134,8 @@ export class LogEnvironment {
     if (cause instanceof LogError || cause instanceof ColdRead) return cause
     if (cause instanceof DamageError) return this.#damaged(cause)
     if (!isDiskError(cause)) return cause as Error
-    if (this.#failure === null) {
+    // Closing drops the work that is still in the background. Its errors say nothing about the disk.
+    if (this.#failure === null && !this.isClosed) {
       const text = `${this.path}: ${action} failed (${(cause as Error).message}); the log directory is offline`
       this.#failure = new Error(text, { cause })
       this.journal.stop(this.offlineError(cause))

@@ -166,6 +166,15 @@ test('a clean stop removes the journal for good', async () => {
   assert.equal(disk.crashed(1).exists(JOURNAL), false)
 })
 
+test('background work that a closed directory drops does not take it offline', async () => {
+  const { directory, log } = journalRig(new SimDisk(), 'queued')
+  put(log(), ['a'])
+  const written = log().whenWritten()
+  directory.abandon()
+  await assert.rejects(written, { code: 'KAFKA_STORAGE_ERROR' })
+  assert.equal(directory.offline, null)
+})
+
 test('a failed write of the journal fails its appends, takes the directory offline, and is never retried', async () => {
   const { disk, directory, log } = journalRig()
   const events = log()
