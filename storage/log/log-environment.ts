@@ -2,6 +2,7 @@ import type { CheckpointFile } from '../checkpoints/checkpoint-file.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { ColdRead, type DirectoryIo } from '../directory-io.js'
 import { type Disk, isDiskError, isMissing } from '../disk.js'
+import { nameOf, parseFolderName } from '../file-names.js'
 import { Journal, type JournalOptions } from '../journal/journal.js'
 import { JournalFile } from '../journal/journal-file.js'
 import { LogError } from '../log-error.js'
@@ -149,6 +150,9 @@ export class LogEnvironment {
    * directory stays online.
    */
   failRead(path: string, cause: unknown): Error {
+    // The folder of a deleted log may be removed while a read is under way.
+    if (isMissing(cause) && parseFolderName(nameOf(path))?.state === 'delete')
+      return new LogError('UNKNOWN_TOPIC_OR_PARTITION', `${path} was deleted`, { cause })
     return this.isDamage(cause) ? this.#damaged(cause as DamageError) : this.fail(`reading ${path}`, cause)
   }
 

@@ -175,6 +175,16 @@ test('background work that a closed directory drops does not take it offline', a
   assert.equal(directory.offline, null)
 })
 
+test('a read in the removed folder of a deleted log does not take the directory offline', async () => {
+  const { directory, log } = journalRig(new SimDisk(), 'queued')
+  const events = log()
+  directory.deleteLog(events, startMs)
+  const { environment, place } = events.state
+  await environment.disk.removeDirectoryAsync(place.path)
+  assert.throws(() => environment.reading(place.path, () => environment.disk.list(place.path)), /was deleted/)
+  assert.equal(directory.offline, null)
+})
+
 test('a failed write of the journal fails its appends, takes the directory offline, and is never retried', async () => {
   const { disk, directory, log } = journalRig()
   const events = log()
