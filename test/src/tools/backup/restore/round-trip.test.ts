@@ -155,6 +155,6 @@ for (const { mayRead, acknowledged, delivered, isTold } of SHARE_CASES) {
       return got.at(-1)?.[1] === 300
     })
     assert.deepEqual(got, delivered)
-    assert.equal(JSON.stringify(logger.lines).includes('delivered again'), isTold)
+    assert.equal(JSON.stringify(logger.lines).includes('may get acknowledged records again'), isTold)
   })
 }
