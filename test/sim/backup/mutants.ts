@@ -200,7 +200,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'restores commits from after the cut',
     breaks: 'transactions',
     episode: 'single',
-    seed: 7,
+    seed: 139,
     edits: [{ file: 'src/tools/transfer/markers.js', find: 'offsets.size === 0', put: 'true' }],
   },
   {
