@@ -7,6 +7,7 @@ import { topicConfigOf } from '../../config/topic-config.js'
 import { demotionIn } from '../../metadata/demotion.js'
 import { type MetadataImage, NO_LEADER, type PartitionImage, ResourceType } from '../../metadata/image.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
+import { listReportedLogs } from '../../planner/reported-logs.js'
 import { isActiveBroker, isCordoned, isReassigning } from '../cluster-view.js'
 import { partitionKey, targetOf } from './state.js'
 
@@ -111,21 +112,16 @@ export function* buildLayout(
   const copying: string[] = []
   let seen = 0
   for (const [id, directories] of input.reports) {
-    for (const { logDir, topics } of directories) {
-      for (const { name, partitions: logs } of topics) {
-        const drafts = byTopic.get(name)
-        for (const { partitionIndex, partitionSize, isFutureKey } of logs) {
-          if (isPause(++seen)) yield
-          const draft = drafts?.[partitionIndex]
-          const at = draft?.replicas.indexOf(id) ?? -1
-          if (draft === undefined || at < 0) continue
-          draft.bytes = Math.max(draft.bytes, partitionSize)
-          if (isFutureKey || draft.directories[at] === null) draft.directories[at] = logDir
-          if (!isFutureKey) continue
-          draft.isMoving = true
-          copying.push(partitionKey(draft))
-        }
-      }
+    for (const { topic, partition, directory, bytes, isFuture } of listReportedLogs(directories)) {
+      if (isPause(++seen)) yield
+      const draft = byTopic.get(topic)?.[partition]
+      const at = draft?.replicas.indexOf(id) ?? -1
+      if (draft === undefined || at < 0) continue
+      draft.bytes = Math.max(draft.bytes, bytes)
+      draft.directories[at] = directory
+      if (!isFuture) continue
+      draft.isMoving = true
+      copying.push(partitionKey(draft))
     }
   }
 

@@ -15,6 +15,7 @@ import type { Client, ClusterMetadata } from '../../kafka-client/client.js'
 import { checked } from '../../kafka-client/failure.js'
 import { byTopic, inOrder, nameOf, type TopicPartition } from '../../kafka-client/partitions.js'
 import type { DirectoryLayout, Layout, NodeLayout, PartitionLayout } from '../../planner/layout.js'
+import { listReportedLogs } from '../../planner/reported-logs.js'
 import { readOptions } from './options.js'
 
 export interface ClusterLayout extends Layout {
@@ -137,13 +138,9 @@ function directoryOf({ errorCode, logDir, isCordoned, totalBytes, usableBytes }:
 function storedIn(logDirs: ReadonlyMap<number, LogDirs>) {
   const stored = new Map<string, Map<number, StoredReplica[]>>()
   for (const [node, results] of logDirs) {
-    for (const { logDir: directory, topics } of results) {
-      for (const { name, partitions } of topics) {
-        const ofTopic = entryOf(stored, name, () => new Map())
-        for (const { partitionIndex, partitionSize: bytes, isFutureKey: isFuture } of partitions) {
-          entryOf(ofTopic, partitionIndex, (): StoredReplica[] => []).push({ node, directory, bytes, isFuture })
-        }
-      }
+    for (const { topic, partition, ...log } of listReportedLogs(results)) {
+      const ofTopic = entryOf(stored, topic, () => new Map())
+      entryOf(ofTopic, partition, (): StoredReplica[] => []).push({ node, ...log })
     }
   }
   return stored
@@ -168,8 +165,7 @@ function buildPartition(
   const leader = described.leaderId < 0 ? null : described.leaderId
   const logOf = (id: number | null, isFuture: boolean) =>
     stored.find(one => one.node === id && one.isFuture === isFuture)
-  // Ignore a future replica whose source log is gone, because that copy can never finish.
-  const futureOf = (id: number) => logOf(id, false) && logOf(id, true)
+  const futureOf = (id: number) => logOf(id, true)
   const directories = replicas.map(id => {
     const mayHaveFailed = described.offlineReplicas.includes(id) || !described.isrNodes.includes(id)
     return (futureOf(id) ?? logOf(id, false))?.directory ?? (mayHaveFailed ? failed.get(id) : null) ?? null

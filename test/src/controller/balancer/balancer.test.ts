@@ -374,6 +374,16 @@ test('it waits while someone else moves a replica between directories', async ()
   assert.deepEqual(cluster.said(/moves/), [])
 })
 
+test('it does not wait for a move between directories whose source has failed', async () => {
+  const cluster = withDisks([[fileSystem(), fileSystem()]], 4, 1000)
+  cluster.isCopying = false
+  cluster.moveLog(1, 0, '/disk1')
+  cluster.failLog(1, 0)
+  cluster.add(2)
+  await cluster.pass(20)
+  assert.equal(cluster.moving.length, 2)
+})
+
 test('a move does not start if someone else has begun since the plan', async () => {
   const cluster = await calm(3, 2)
   cluster.add(4)

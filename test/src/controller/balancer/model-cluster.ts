@@ -44,6 +44,7 @@ interface Log {
   readonly partition: number
   readonly path: string
   state: 'current' | 'future' | 'deleted'
+  isOffline?: boolean
   deletedAt?: number
 }
 
@@ -211,7 +212,9 @@ export class ModelCluster {
     if (request.topics === null) this.surveys++
     const results = Array.from(disks, ([logDir, disk]) => {
       const partitions = this.#logs
-        .filter(({ node, path, state }) => node === id && path === logDir && state !== 'deleted')
+        .filter(
+          ({ node, path, state, isOffline }) => node === id && path === logDir && state !== 'deleted' && !isOffline,
+        )
         .filter(({ partition }) => request.topics?.some(one => one.partitions.includes(partition)) ?? true)
         .map(({ partition, state }) => {
           return { partitionIndex: partition, partitionSize: this.sizes[partition], isFutureKey: state === 'future' }
@@ -234,6 +237,12 @@ export class ModelCluster {
     for (const log of own) if (log.state === 'future') this.#delete(log)
     const isThere = own.some(log => log.state === 'current' && log.path === path)
     if (!isThere) this.#logs.push({ node, partition, path, state: 'future' })
+  }
+
+  /** The directory of this log has failed: the node still has the replica, but no longer reports its log. */
+  failLog(node: number, partition: number): void {
+    this.#logs.find(log => log.node === node && log.partition === partition && log.state === 'current')!.isOffline =
+      true
   }
 
   get futureLogs(): number {
