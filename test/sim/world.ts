@@ -263,6 +263,10 @@ export class World {
   onErrorLine(who: string, message: string, fields: object): void {
     this.coverage.count(`error line: ${message.slice(0, 60)}`)
     const node = this.nodes.find(each => each.process?.name === who)
+    if (node !== undefined && this.damage.explainsLostWrite(node, message)) {
+      node.hadDiskFault = true
+      node.callOperator()
+    }
     // A handler threw something else than an error of the protocol.
     const isFailedRequest = 'err' in fields && 'api' in fields
     if (!isFailedRequest || node === undefined || node.mayEnd) return

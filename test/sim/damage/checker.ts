@@ -320,6 +320,15 @@ export class DamageChecker {
     return isHit && why.startsWith('failed: ') && why.includes(METADATA_PARTITION)
   }
 
+  /**
+   * Whether a failure names a file in which a fault has changed bytes. A node that checks its unsynced batches cannot
+   * tell such damage from a failed write-back. It must treat both like a failed sync, and keep its journal.
+   */
+  explainsLostWrite({ id }: SimNode, message: string): boolean {
+    const path = /the disk has lost what was written at byte \d+, '(.+)'/.exec(message)?.[1]
+    return this.#damagedPaths.has(`${id} ${path}`)
+  }
+
   /** Notes an injected I/O error. `what` describes the failed operation, and includes its path. */
   ioFailed(nodeId: number, what: string): void {
     const partition = /\/([^/ ]+-\d+)[/.]/.exec(what)?.[1]

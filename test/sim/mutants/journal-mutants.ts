@@ -64,6 +64,17 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
     breaks: STORED,
   },
   {
+    name: 'journal: takes intact batches for a failed write-back',
+    file: 'storage/segment/rewrite-range.js',
+    find: 'baseOffsetAt(buffer, bytes) < offset',
+    put: 'baseOffsetAt(buffer, bytes) <= offset',
+    nodes: 1,
+    sync: true,
+    damage: true,
+    io: 'adaptive',
+    focus: ['--faults', 'cold cache', ...PLAIN],
+  },
+  {
     ...POWER,
     name: 'journal: is read in one piece',
     file: 'storage/journal/replay.js',
