@@ -31,7 +31,7 @@ export type Filtered = 'keep' | 'remove' | Buffer
 /**
  * Decides what compaction keeps of each batch. It keeps the last record of each key. Tombstones and markers stay until
  * their delete horizon (KIP-534). An empty batch stays if it holds a producer's last sequence or the round's last
- * offset.
+ * offset. In that case a marker stays whole, unlike in Kafka, because kafka-python and aiokafka fail at an empty one.
  */
 export class CompactionFilter {
   readonly #options: CompactionFilterOptions
@@ -54,8 +54,9 @@ export class CompactionFilter {
     const isDiscardable = transactions.isDiscardable(buffer, position)
     const isControl = batch.isControl(buffer, position)
     const horizon = batch.deleteHorizonMs(buffer, position)
-    const discards = isDiscardable && !(isControl && this.#keeps(horizon, batch.sizeInBytes(buffer, position)))
     const staysEmpty = this.#staysEmpty(buffer, position)
+    const discards =
+      isDiscardable && !(isControl && (staysEmpty || this.#keeps(horizon, batch.sizeInBytes(buffer, position))))
     if (discards && isControl) this.purgedBelow = batch.lastOffset(buffer, position) + 1
     if (discards && !staysEmpty) return 'remove'
     if (discards || batch.recordsCount(buffer, position) === 0) return staysEmpty ? emptied(buffer, position) : 'remove'

@@ -25,6 +25,7 @@ import {
   dropEmptyBatches,
   type FetchParameters,
   isConsumer,
+  isEmptyEnd,
   isOnOlderSegment,
   ORDINARY_CONSUMER,
   presenceCode,
@@ -45,6 +46,8 @@ import { RecordLoads } from './record-loads.js'
 const ERROR_CODE_FROM = 7
 const STORAGE_ERROR_FROM = 6
 const CLIENT_METADATA_FROM = 11
+/** kafka-go, which uses version 10, goes back to offset 1 after a response that has only an empty batch. */
+const EMPTY_END_FROM = 11
 const EMPTY_BATCHES_FROM = 12
 const TOPIC_IDS_FROM = 13
 const LEADER_FROM = 16
@@ -391,6 +394,7 @@ export class FetchHandler {
       for (const asked of partitions) {
         if (this.#needsOwnBuffer(operation, asked, rangeBytesMin, now))
           this.#readChecked(operation, asked, buffers, now)
+        if (version < EMPTY_END_FROM && isEmptyEnd(operation.parameters, asked.bytes)) asked.bytes = 0
       }
     }
     const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)

@@ -119,8 +119,8 @@ export function isOnOlderSegment(asked: FetchPartition, log: PartitionLog, bound
 }
 
 /**
- * Whether a result of this size is just the empty batch at the end of what a consumer may read. We send that batch, so
- * that other clients reach the end offset. But it does not count as data, or kafkajs would poll in a busy loop.
+ * Whether a result of this size is just the empty batch at the end of what a consumer may read. librdkafka needs that
+ * batch to reach the end offset. But it does not count as data, or kafkajs would poll in a busy loop.
  */
 export function isEmptyEnd({ skipsEmpty }: Pick<FetchParameters, 'skipsEmpty'>, bytes: number): boolean {
   return skipsEmpty && bytes === BATCH_HEADER_BYTES

@@ -26,20 +26,25 @@ export interface Tools {
 
 /** Installs what the checks with these names need. Go and Java are installed only if a name mentions such a file. */
 export async function installTools(names: readonly string[]): Promise<Tools> {
-  const { kafkajs, platformatic, kafkats, pg, confluentKafka, aiokafka, faststream, kafkaPython, psycopg } = versions
+  const { kafkajs, platformatic, kafkats, pg } = versions
   const forNode = { kafkajs, '@platformatic/kafka': platformatic, '@kafkats/client': kafkats, pg }
-  const forPython = { 'confluent-kafka': confluentKafka, aiokafka, faststream, 'kafka-python': kafkaPython }
   await installPostgres()
   return {
     node: await newNode(),
-    python: await pythonPackages('check', { ...forPython, 'psycopg[binary]': psycopg }),
+    python: await pythonWithClients(),
     packages: await npmPackages('check', forNode),
     go: names.some(name => name.includes('.go ')) ? await buildGo() : undefined,
     java: names.some(name => name.includes('.java ')) ? await buildJava() : undefined,
   }
 }
 
-async function buildGo(): Promise<string> {
+export function pythonWithClients(): Promise<string> {
+  const { confluentKafka, aiokafka, faststream, kafkaPython, psycopg } = versions
+  const clients = { 'confluent-kafka': confluentKafka, aiokafka, faststream, 'kafka-python': kafkaPython }
+  return pythonPackages('check', { ...clients, 'psycopg[binary]': psycopg })
+}
+
+export async function buildGo(): Promise<string> {
   const texts = listFiles(GO_SOURCE).map(file => readFileSync(file, 'utf8'))
   const { go, env } = await goCommand()
   const directory = await installed('go-check', texts, async partial => {

@@ -20,6 +20,7 @@ import { createTopicAt, untilLed } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory, OVERRIDES, oracleScript } from '../broker.js'
 import { newNode } from '../cache.js'
+import { buildGo, pythonWithClients } from '../check/tools.js'
 import { confluentPython } from './confluent.js'
 import { franzGoProgram } from './franz-go.js'
 import { copyClient, kafkajsPackages } from './kafkajs.js'
@@ -47,17 +48,25 @@ async function script(name: string, node: string, folder: string): Promise<strin
   return [node, join(folder, 'print-records.mjs')]
 }
 
+const PYTHON_READER = join(compatDirectory, 'clients', 'confluent', 'print_records.py')
+
+/** Clients that have no suite of their own. They run with the suite of their language. */
+const RELATED: Readonly<Record<string, readonly string[]>> = {
+  confluent: ['aiokafka', 'kafka-python'],
+  'franz-go': ['sarama', 'kafka-go'],
+}
+
 const READERS: Readonly<Record<string, Reader>> = {
   kafkajs: async (...args) => [...(await script('kafkajs', process.execPath, await kafkajsPackages())), ...args],
   platformatic: async (...args) => [
     ...(await script('platformatic', await newNode(), await platformaticPackages())),
     ...args,
   ],
-  confluent: async (...args) => [
-    await confluentPython(),
-    join(compatDirectory, 'clients', 'confluent', 'print_records.py'),
-    ...args,
-  ],
+  confluent: async (...args) => [await confluentPython(), PYTHON_READER, 'confluent', ...args],
+  aiokafka: async (...args) => [await pythonWithClients(), PYTHON_READER, 'aiokafka', ...args],
+  'kafka-python': async (...args) => [await pythonWithClients(), PYTHON_READER, 'kafka-python', ...args],
+  sarama: async (...args) => [await buildGo(), 'print_records.go', 'sarama', ...args],
+  'kafka-go': async (...args) => [await buildGo(), 'print_records.go', 'kafka-go', ...args],
   'franz-go': async (...args) => [await franzGoProgram(), 'print-records', ...args],
   kcat: async (address, topic, isolation, bytes) => [
     ...['kcat', '-C', '-u', '-q', '-b', address, '-t', topic, '-f', '%p %s\\n'],
@@ -72,7 +81,8 @@ const READERS: Readonly<Record<string, Reader>> = {
 
 export async function compactionChecks(context: SuiteContext, kind: Kind, clients: readonly string[]): Promise<void> {
   const nameOf = (client: string) => `${client} gets past all that compaction leaves`
-  const chosen = clients.filter(client => nameOf(client).includes(context.match))
+  const all = clients.flatMap(client => [client, ...(RELATED[client] ?? [])])
+  const chosen = all.filter(client => nameOf(client).includes(context.match))
   if (chosen.length === 0) return
   const address = await startWithShapes(context, kind)
   const untilRead = await Promise.all(chosen.map(client => startReading(context, address, client)))

@@ -479,6 +479,23 @@ test('a marker of a commit goes when all records of its transaction have been re
   assert.deepEqual(left(log), ['a=2', 'end=1', 'x=1'])
 })
 
+test('an expired marker that ends the compacted range keeps its record, until later batches are compacted', async () => {
+  const { log } = rig(compacted)
+  const markerRecords = () =>
+    [...positionsOf(log)].filter(([bytes]) => batch.isControl(bytes, 0)).map(([bytes]) => batch.recordsCount(bytes, 0))
+  put(log, ['a=1'], inTransaction(1))
+  marker(log, 'ABORT', 1)
+  log.roll(startMs)
+  log.expireProducers(startMs + 10, 10)
+  for (const ms of [0, 1, 5000]) await round(log, startMs + ms)
+  assert.deepEqual(markerRecords(), [1])
+
+  put(log, ['b=1'])
+  log.roll(startMs)
+  await round(log, startMs + 5001)
+  assert.deepEqual(markerRecords(), [])
+})
+
 /** The batches of a log. */
 function* positionsOf(log: PartitionLog): Generator<[bytes: Buffer, base: number], void, void> {
   for (const { file, size } of log.state.segments) {

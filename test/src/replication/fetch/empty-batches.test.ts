@@ -115,6 +115,14 @@ for (const isCold of [false, true]) {
     assert.deepEqual(receive()[0]!.batches, [6])
   })
 
+  test(`Fetch 10 gets nothing of the empty batches ${where}, because kafka-go would read the log again`, async () => {
+    const { clock, send, receive, stalling } = await brokerWith(ONLY_EMPTY, isCold)
+    stalling.isCold = isCold
+    await send([{ offset: 0 }], { ...WAITING, version: 10 })
+    await clock.advance(500)
+    assert.deepEqual(receive(10), [{ error: 'NONE', batches: [], records: [] }])
+  })
+
   test(`a new record ends the wait behind the empty batches ${where}`, async () => {
     const { append, send, receive, stalling } = await brokerWith(ONLY_EMPTY, isCold)
     stalling.isCold = isCold

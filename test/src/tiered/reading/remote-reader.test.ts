@@ -205,6 +205,13 @@ test('a fetch before version 12 waits at the remote empty batches that end a log
   assert.equal(receiveFetch(client, 11).text, '[3]')
 })
 
+test('Fetch 10 gets nothing of the remote empty batches that end a log', async t => {
+  const { send, client, clock } = await offloadedEmpty(t)
+  send([[0, 0]], { version: 10 })
+  await clock.advance(500)
+  assert.equal(receiveFetch(client, 10).text, '[]')
+})
+
 test('the read of remote empty batches is not used again once a record has arrived behind them', async t => {
   const { send, fetch, fill, client, clock } = await offloadedEmpty(t)
   send([[0, 0]], { version: 11 })

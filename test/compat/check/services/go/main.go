@@ -30,6 +30,7 @@ func main() {
 		"sarama_errors.go":  func() { consumeClaims(saramaErrors) },
 		"kafkago_commit.go": kafkaGoCommit,
 		"kafkago_errors.go": kafkaGoErrors,
+		"print_records.go":  printRecords,
 	}[os.Args[1]]()
 }
 
