@@ -6,6 +6,7 @@ import type { Logger } from '../runtime/logger.js'
 import { createNodeRandom } from '../runtime/node/random.js'
 import { Restore } from '../tools/backup/restore/restore.js'
 import type { LocalNode } from '../tools/backup/restore/write-nodes.js'
+import { textOf } from '../tools/transfer/report.js'
 import type { RestoreArgument } from './control-options.js'
 import { NotYet, Operation } from './controls/data/operation.js'
 import { warnOfUnknownArguments } from './warnings.js'
@@ -28,7 +29,8 @@ export async function restoreEmbedded(given: string | RestoreArgument, target: E
   const store = await openStore(source)
   try {
     const restore = await Restore.prepare({ ...target, ...choices, brokers, store })
-    for (const note of restore.notes) target.logger.info({}, `restore: ${note}`)
+    for (const note of [...restore.notes, ...restore.cutProblems.map(textOf)])
+      target.logger.info({}, `restore: ${note}`)
     await restore.run()
   } finally {
     store.close()

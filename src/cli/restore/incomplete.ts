@@ -1,6 +1,6 @@
-/** Decides whether a restore lacks something because its backup has problems. */
+/** Decides whether a restore lacks something because of its backup or its cut at an earlier time. */
 
-import { unique } from '../../base/lists.js'
+import { groupBy, unique } from '../../base/lists.js'
 import { abridged } from '../../runtime/text.js'
 import { isComplete } from '../../share-delivery/partition/in-flight.js'
 import type { BackupManifest } from '../../tools/backup/format/manifest.js'
@@ -57,11 +57,31 @@ function findRedeliveries({ groups, problems }: BackupManifest): Problem[] {
     .flatMap(({ id }) => (problems.some(({ group }) => group === id) ? [] : describeRedelivery(id)))
 }
 
-/** Returns the error message for an incomplete restore. `lacks` must not be empty. */
-export function describeLacks(lacks: readonly Problem[]): string {
-  const topics = unique(lacks.flatMap(({ topic }) => topic ?? []))
+/** Returns the error message for an incomplete restore. `lacks` must not be empty, and may have some `cutProblems`. */
+export function describeLacks(lacks: readonly Problem[], cutProblems: readonly Problem[]): string {
+  const ofBackup = lacks.filter(problem => !cutProblems.includes(problem))
+  const causes = [...describeBackup(ofBackup), ...describeCut(lacks, cutProblems)]
+  return `the restore has finished, but ${causes.map(cause => cause.replace(/\.$/, '')).join('. Also, ')}`
+}
+
+/** Returns a note on the lacks that --at causes, for a user who has not started the restore yet. */
+export function announceCut(lacks: readonly Problem[], cutProblems: readonly Problem[]): string[] {
+  return describeCut(lacks, cutProblems).map(cause => `Note: ${cause}`)
+}
+
+/** Names only the first problem, because the notes of the restore have listed all. */
+function describeBackup(problems: readonly Problem[]): string[] {
+  if (problems.length === 0) return []
+  const topics = unique(problems.flatMap(({ topic }) => topic ?? []))
   const place = topics.length === 0 ? '' : ` (${abridged(topics)})`
-  const first = textOf(lacks[0]!).replace(/\.$/, '')
-  const list = lacks.length === 1 ? `: ${first}` : `. The first is: ${first}`
-  return `the restore has finished, but its backup has ${counted(lacks.length, 'problem')}${place}${list}`
+  const list = problems.length === 1 ? ':' : '. The first is:'
+  return [`its backup has ${counted(problems.length, 'problem')}${place}${list} ${textOf(problems[0]!)}`]
+}
+
+function describeCut(lacks: readonly Problem[], cutProblems: readonly Problem[]): string[] {
+  const problems = cutProblems.filter(problem => lacks.includes(problem))
+  if (problems.length === 0) return []
+  const byRemedy = groupBy(problems, ({ remedy }) => remedy)
+  const sentences = [...byRemedy].flatMap(([remedy, same]) => [...same.map(({ text }) => text), remedy])
+  return [`--at causes ${counted(problems.length, 'problem')}: ${sentences.join(' ')}`]
 }

@@ -17,7 +17,7 @@ import { type AdminSession, runSession } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import type { Stdio } from '../admin/terminal.js'
 import { listed, oneOf, timeout } from '../flag-values.js'
-import { describeLacks, findLacks, INCOMPLETE_STATUS } from './incomplete.js'
+import { announceCut, describeLacks, findLacks, INCOMPLETE_STATUS } from './incomplete.js'
 import { parseChoices, parseFlag, type RestoreFlags } from './restore-flags.js'
 import { RestoreReport } from './restore-report.js'
 
@@ -89,6 +89,8 @@ async function run(session: AdminSession, source: string, choices: Choices, flag
   const toData = (groups: typeof plan.groups) => ({ ...report.toData(groups), problemDetails })
   if (!flags.json) await terminal.print(report.describePlan())
   for (const line of report.takeWarnings()) terminal.note(line)
+  const { cutProblems } = plan.source
+  if (flags.dryRun || !flags.yes) for (const line of announceCut(problemDetails, cutProblems)) terminal.note(line)
   const action = `restore ${counted(plan.topics.length, 'topic')}`
   if (!(await session.confirm(action, toData(plan.groups), flags.json ? report.describePlan() : []))) return
   const groups = await withJob(session, source, choices, job => restoreTopics(job, plan)).catch(error => {
@@ -101,7 +103,7 @@ async function run(session: AdminSession, source: string, choices: Choices, flag
   })
   for (const line of report.takeWarnings()) terminal.note(line)
   await session.show(toData(groups), report.describeResult(groups))
-  if (problemDetails.length > 0) throw new Failure(describeLacks(problemDetails), INCOMPLETE_STATUS)
+  if (problemDetails.length > 0) throw new Failure(describeLacks(problemDetails, cutProblems), INCOMPLETE_STATUS)
   const missed = report.findMissed(groups).length
   if (missed > 0)
     throw new Failure(`the records are restored, but not the offsets of ${counted(missed, 'group')}`, INCOMPLETE_STATUS)

@@ -12,7 +12,7 @@ import { reportFailure } from '../admin/session.js'
 import { counted, sizeText } from '../admin/table.js'
 import { type Stdio, Terminal } from '../admin/terminal.js'
 import { planClosedStart } from './closed-start.js'
-import { describeLacks, findLacks, INCOMPLETE_STATUS, type RestoreScope } from './incomplete.js'
+import { announceCut, describeLacks, findLacks, INCOMPLETE_STATUS, type RestoreScope } from './incomplete.js'
 import { expectNoLockout } from './lockout.js'
 import { isIntoCluster, parseChoices, type RestoreFlags } from './restore-flags.js'
 import { type RestoreTarget, resolveRestoreTarget } from './restore-target.js'
@@ -48,9 +48,13 @@ export async function restore(
         signal,
       })
       await carryOut(restore, target, flags, terminal)
-      const lacks = flags.dryRun ? [] : findLacks(restore.manifest, scopeOf(choices))
+      const lacks = findLacks(restore.manifest, scopeOf(choices))
+      if (flags.dryRun)
+        await terminal.print([...announceCut(lacks, restore.cutProblems), 'Dry run: nothing was written.'])
       status =
-        lacks.length === 0 ? Status.OK : reportFailure(terminal, new Failure(describeLacks(lacks), INCOMPLETE_STATUS))
+        flags.dryRun || lacks.length === 0
+          ? Status.OK
+          : reportFailure(terminal, new Failure(describeLacks(lacks, restore.cutProblems), INCOMPLETE_STATUS))
     })
     return status ?? Status.FAILED
   } catch (error) {
@@ -81,7 +85,7 @@ async function carryOut(restore: Restore, target: RestoreTarget, flags: RestoreF
   if (!flags.allowExpiry) await restore.expectNoOverdueRecords(Date.now())
   const known = restore.expiringTopics(Date.now())
   warnOfRetention(known, terminal)
-  if (flags.dryRun) return terminal.print(['Dry run: nothing was written.'])
+  if (flags.dryRun) return
   const nodeIds = target.nodes.map(({ config }) => config.node.nodeId)
   const total = sizeText(restore.bytesOf(nodeIds, 'partitions'))
   let done = 0

@@ -67,6 +67,10 @@ export class Restore {
     return this.#source.manifest
   }
 
+  get cutProblems(): Source['cutProblems'] {
+    return this.#source.cutProblems
+  }
+
   /** Sums the bytes that these nodes will hold, counting either every replica or each partition once. */
   bytesOf(nodeIds: readonly number[], counting: 'replicas' | 'partitions'): number {
     const ofTopics = this.plan.topics.map(({ partitions, replicas }) =>

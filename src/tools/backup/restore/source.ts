@@ -2,7 +2,7 @@
 import { Failure, suggestion } from '../../../kafka-client/failure.js'
 import type { ObjectStore } from '../../../object-store/object-store.js'
 import { dateOf } from '../../../runtime/node/real-time.js'
-import { textOf } from '../../transfer/report.js'
+import { type Problem, textOf } from '../../transfer/report.js'
 import { limitOffset, type SavedGroup, type SavedTopic } from '../../transfer/saved.js'
 import { isSelected, matches } from '../../transfer/source/selection.js'
 import { damaged } from '../format/document.js'
@@ -21,6 +21,8 @@ export interface Source {
   readonly bytes: ReadonlyMap<string, number>
   /** The oldest batch timestamp seen so far in each topic. The topic may have older records. */
   readonly oldestMs: Map<string, number>
+  /** The problems of `manifest` that the backup does not have, but the cut at `timeMs` causes. No note names them. */
+  readonly cutProblems: readonly Problem[]
   readonly notes: readonly string[]
 }
 
@@ -49,18 +51,18 @@ export async function narrowSource(
   const problems = await findProblems(store, { ...whole, topics: part.topics, groups }, signal)
   const notes = [...ofChoice, ...problems.map(problem => `the backup reports: ${textOf(problem)}`)]
   let { topics } = part
+  let cutProblems: Problem[] = []
   const timeMs = Math.min(atMs, whole.timeMs)
   if (timeMs < whole.timeMs) {
     // Restore the schemas topic in full. A record from before the restore time may use a schema with a later timestamp.
     const others = topics.filter(({ name }) => name !== schemaTopic)
     const cut = await cutAt(timeMs, others, readBatches(store, { ...whole, topics: others }, signal))
     topics = [...cut.topics, ...topics.filter(({ name }) => name === schemaTopic)]
-    const ofCut = findCutProblems(cut, groupsWithin(groups, cut.topics))
-    problems.push(...ofCut)
+    cutProblems = findCutProblems(cut, groupsWithin(groups, cut.topics))
+    problems.push(...cutProblems)
     notes.push(
       `the records are cut at ${textOfTime(timeMs)} by their timestamps. All else is from ${textOfTime(whole.timeMs)}: ` +
         'a group that had read beyond the cut continues there',
-      ...ofCut.map(textOf),
     )
   } else if (next !== null) {
     notes.push(
@@ -68,7 +70,7 @@ export async function narrowSource(
     )
   }
   const manifest = { ...whole, problems, topics, groups: groupsWithin(groups, topics) }
-  return { manifest, timeMs, notes, ...(await measure(store, manifest, signal)) }
+  return { manifest, timeMs, cutProblems, notes, ...(await measure(store, manifest, signal)) }
 }
 
 export function textOfTime(timeMs: number): string {

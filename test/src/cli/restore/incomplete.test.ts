@@ -131,7 +131,7 @@ const WORKER = {
   ],
 }
 const UNMATCHED: Problem = { kind: 'unproven-offsets', text: UNMATCHED_OFFSETS }
-const AHEAD = /1 problem: Records of (in, )?out are cut off, .* \(step\).*ottla groups reset-offsets/
+const AHEAD = /but --at causes 1 problem: Records of (in, )?out are cut off, .* \(step\).*ottla groups reset-offsets/
 
 interface Case {
   readonly title: string
@@ -156,12 +156,12 @@ const CASES: Case[] = [
     title: 'a cut drops the output for acknowledged records',
     topics: { in: EARLY, out: SPANNING },
     saved: { groups: [WORKER] },
-    problem: /1 problem: Records of out are cut off, .* \(q\)/,
+    problem: /but --at causes 1 problem: Records of out are cut off, .* \(q\)/,
   },
   {
     title: 'compaction has removed values from before a cut',
     topics: { table: compacted(topicOf(data(0, ['a']), data(2, ['b'], LATER))) },
-    problem: /1 problem \(table\): Keys of table .* compaction/,
+    problem: /but --at causes 1 problem: Keys of table .* compaction/,
   },
   { title: 'a cut topic was never compacted', topics: { table: compacted(SPANNING) } },
   {
@@ -216,6 +216,29 @@ for (const [at, { title, topics, saved, flags = CUT, problem }] of CASES.entries
     assert.match(text, problem ?? /Restored\./)
   })
 }
+
+const timesOf = (part: string, text: string) => text.split(part).length - 1
+
+test('each problem of a cut and each remedy is said once, apart from the problems of the backup', async () => {
+  const source = await newBackups()
+  const table = compacted(topicOf(data(0, ['a']), data(2, ['b'], LATER)))
+  await source.save({ in: EARLY, cut: EARLY, one: table, two: table }, { ...readerAt(2), problems: [UNREAD] })
+  const line = `${source.folder} --data ${join(folder.path, 'once')} --allow-expiry ${CUT}`
+  const [dry, real] = [await runRestore(`${line} --dry-run`), await runRestore(line)]
+  assert.deepEqual([dry.status, real.status], [0, 4])
+  assert.match(real.stderr, /its backup has 1 problem \(cut\): cut-0 cannot be read\. Also, --at causes 3 problems: /)
+  for (const part of ['are cut off', 'reset-offsets', 'Keys of one', 'Keys of two', 'Restore an earlier backup'])
+    assert.deepEqual([timesOf(part, dry.text), timesOf(part, real.text)], [1, 1], part)
+})
+
+test('a restore into a cluster names the problem of its cut once, and before it asks', async () => {
+  const source = await newBackups()
+  await source.save({ prices: compacted(topicOf(data(0, ['a']), data(2, ['b'], LATER))) })
+  const line = `--topics prices --backup 1-0123456789ab ${CUT}`
+  await source.expect(`${line} --dry-run`, 0, /Note: --at causes 1 problem: Keys of prices/)
+  const { text } = await source.expect(`${line} --yes`, 4, /but --at causes 1 problem: Keys of prices/)
+  assert.equal(timesOf('Keys of prices', text), 1)
+})
 
 test('list and verify show the problems that an old backup has not reported', async () => {
   const old = await newBackups()
