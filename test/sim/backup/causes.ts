@@ -16,8 +16,17 @@ export interface Run {
 export function expectCauses(cluster: SourceCluster, run: Run, { problems, hasExactOffsets }: Restored['told']) {
   const wrong = findFalseAlarm(problems, listCauses(cluster, run))
   if (wrong !== undefined) throw new Violation('false alarms', wrong)
+  expectSecurityReported(cluster, problems)
   if (!hasExactOffsets && run.hasGroups && problems.length === 0)
     throw new Violation('pipelines', 'the offsets are inexact, but the backup reports no problem')
+}
+
+/** An old source cannot list its quotas, which is exactly one problem. Denied ACLs are the only other one. */
+function expectSecurityReported({ isOld, access }: SourceCluster, problems: readonly Problem[]): void {
+  const { length } = problems.filter(({ kind }) => kind === 'security-not-copied')
+  if (isOld && length === 0) throw new Violation('reported', 'nothing tells that the quotas are missing')
+  if (length > Number(isOld) + Number(access.value.describesCluster === false))
+    throw new Violation('false alarms', `${length} parts of the security settings are said to be missing`)
 }
 
 function isTroubled({ faults }: SourceCluster, { startedMs, isImpaired }: Run, logs: readonly SourceLog[]): boolean {

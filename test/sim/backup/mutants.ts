@@ -364,6 +364,20 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     test: ['test/src/kafka-client/msk/login.test.js', 'tokens are those of'],
     edits: [{ file: 'src/kafka-client/msk/login.js', find: "service: 'kafka-cluster'", put: "service: 'kafka'" }],
   },
+  {
+    name: 'only notes that old brokers cannot list quotas',
+    breaks: 'reported',
+    episode: 'old-brokers',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/source/security.js', find: "part === 'users'", put: "part !== 'acls'" }],
+  },
+  {
+    name: 'takes the unlisted users of old brokers for a problem',
+    breaks: 'false alarms',
+    episode: 'old-brokers',
+    seed: 1,
+    edits: [{ file: 'src/tools/backup/source/security.js', find: "part === 'users'", put: 'false' }],
+  },
 ]
 
 export const BACKUP_MUTANTS = MUTANTS.map((mutant): SimMutant => {
