@@ -71,25 +71,29 @@ async function* decode(input: Chunks, encoding: string, note: Note): AsyncGenera
   const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true })
   let line = 1
   let isDoubted = false
-  const convert = (chunk?: Buffer) => {
+  const textOf = (chunk?: Buffer) => {
     try {
       // Outside of stream mode, Node.js decodes Windows-1252 as Latin-1, and so loses the euro sign.
       const text = decoder.decode(chunk, { stream: chunk !== undefined })
       // Node.js lacks the syllables that Windows adds to EUC-KR, and decodes some of them to control characters.
       if (encoding === 'euc-kr' && /[\x80-\x9f]/.test(text)) throw new RangeError()
-      const odd = encoding === 'windows-1252' && !isDoubted ? text.search(MISREAD) : -1
-      if (odd >= 0) {
-        isDoubted = true
-        const place = line + text.slice(0, odd).split('\n').length - 1
-        note(`line ${place} seems to be in another encoding than ${encoding}, so check its special characters`)
-      }
-      line += text.split('\n').length - 1
-      return Buffer.from(text)
+      return text
     } catch {
       const [valid = ''] = new TextDecoder(encoding).decode(chunk).split(/[\ufffd\x80-\x9f]/, 1)
       const place = line + valid.split('\n').length - 1
       throw new FormatError(`the input is not valid ${encoding} in or after line ${place}; check --encoding`)
     }
+  }
+  const convert = (chunk?: Buffer) => {
+    const text = textOf(chunk)
+    const odd = encoding === 'windows-1252' && !isDoubted ? text.search(MISREAD) : -1
+    if (odd >= 0) {
+      isDoubted = true
+      const place = line + text.slice(0, odd).split('\n').length - 1
+      note(`line ${place} seems to be in another encoding than ${encoding}, so check its special characters`)
+    }
+    line += text.split('\n').length - 1
+    return Buffer.from(text)
   }
   for await (const chunk of input) yield convert(chunk)
   yield convert()

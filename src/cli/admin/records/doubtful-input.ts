@@ -7,6 +7,8 @@ import type { Topic } from '../../../kafka-client/partitions.js'
 import { briefly } from '../../../kafka-client/topic-partitioner.js'
 import type { Note } from '../../../serde/files/entries.js'
 
+const DOUBT = Symbol('doubt')
+
 export async function mayReplaceValues(client: Client, topic: Topic, rules: TopicRules | null): Promise<boolean> {
   if (rules?.cleanupPolicy.compact !== true) return false
   // Do not wait for a partition without a leader, which the import may not need.
@@ -15,9 +17,17 @@ export async function mayReplaceValues(client: Client, topic: Topic, rules: Topi
   return ranges?.some(({ start, end }) => start < end) ?? true
 }
 
+/** Returns a `Note` that throws at a doubt. It throws Failure, because readers may reword or ignore a FormatError. */
 export function refusingDoubts(topic: string, note: Note): Note {
   return (message, kind) => {
     if (kind === 'fact') return note(message)
-    throw new Failure(`${message}. ${topic} is compacted, so this could replace values. To write it so, add --force`)
+    const risk = `${topic} is compacted, so a misread record could replace a value`
+    throw Object.assign(new Failure(`${message}. ${risk}. If the input is read correctly, add --force`), {
+      cause: DOUBT,
+    })
   }
+}
+
+export function isRefusedDoubt(error: unknown): error is Failure {
+  return error instanceof Failure && error.cause === DOUBT
 }

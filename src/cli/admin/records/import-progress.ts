@@ -68,7 +68,7 @@ export class ImportProgress {
   /** Marks the current entry as invalid, and returns the message for it. */
   invalid(error: Error): string {
     this.#isInvalid = true
-    return lineText(this) + error.message
+    return atLine(this, error.message)
   }
 
   /** Notes that the import stopped at the current record for an outside reason, such as a registry outage. */
@@ -100,6 +100,11 @@ export class ImportProgress {
     const repeats = later === 0 ? '' : `, which repeats ${counted(later, 'later record')} of other partitions`
     return `The records before line ${first.line} are written. Continue with --start-line ${placeText(first)}${repeats}.`
   }
+}
+
+/** Makes a message about a record begin with its line, unless it does so already. */
+export function atLine(place: InputPlace, message: string): string {
+  return message.startsWith(`line ${place.line} `) ? message : lineText(place) + message
 }
 
 export function lineText({ line, item }: InputPlace): string {

@@ -27,7 +27,7 @@ import { type AdminSession, interruptible } from '../session.js'
 import { counted } from '../table.js'
 import { readAll } from '../terminal.js'
 import { type CodecFlags, openWritingCodec, wantsCodec } from './codec-options.js'
-import { mayReplaceValues, refusingDoubts } from './doubtful-input.js'
+import { isRefusedDoubt, mayReplaceValues, refusingDoubts } from './doubtful-input.js'
 import { chooseInputFormat, type ImportFlags } from './import-options.js'
 import { ImportedRecord, ImportProgress, lineText } from './import-progress.js'
 import { PartitionChooser } from './partition-chooser.js'
@@ -326,7 +326,8 @@ async function copy(run: Import, input: Readable, sink: Sink): Promise<void> {
         const sending = deliver(run, given, encoded, sink, nowMs)
         if (sending !== undefined) await sending
         if (sink.isDone?.(entry)) return
-      } catch (error) {
+      } catch (caught) {
+        const error = isRefusedDoubt(caught) ? refuseLoss(caught.message) : caught
         if (!(error instanceof FormatError)) throw error
         // If the registry is down, stop the import instead of reporting this record as invalid.
         if (run.codec.outage !== null) throw progress.stoppedBy(run.codec.outage)

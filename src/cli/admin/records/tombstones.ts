@@ -9,6 +9,7 @@ import type { PartInput } from '../../../serde/files/record-input.js'
 import { FormatError } from '../../../serde/formats/format.js'
 import { counted } from '../table.js'
 import { codecOf } from './codec-options.js'
+import { atLine } from './import-progress.js'
 import { KeySearch } from './key-search.js'
 import type { Import } from './produce.js'
 
@@ -86,7 +87,8 @@ async function readKeys({ options, encoder, reading }: Import, openInput: () => 
       try {
         await add(read().value)
       } catch (error) {
-        throw error instanceof FormatError ? new Failure(`nothing was written. line ${line}: ${error.message}`) : error
+        if (!(error instanceof FormatError)) throw error
+        throw new Failure(`nothing was written. ${atLine({ line, item: 1 }, error.message)}`)
       }
     }
   }

@@ -121,3 +121,37 @@ test('the tombstone of a CSV export goes into a compacted topic without a flag',
   await ok('produce table --format csv', { input: await ok('consume table --csv') })
   assert.deepEqual(await values('table'), ['old', null, 'old', null])
 })
+
+const AT_LINE = [
+  { what: 'an empty line', flags: '-k a', input: 'x\n\ny\n', start: /ottla: line 2: an empty value does not/ },
+  {
+    what: 'an empty cell',
+    flags: '--key-column key',
+    input: 'key,value\na,\nb,y\n',
+    start: /ottla: line 2: an empty value is read as a tombstone/,
+  },
+  {
+    what: 'a row of totals',
+    flags: '--key-column id',
+    input: 'id,name,n\na,x,1\nTotal,,1\n',
+    start: /ottla: line 3 looks like a row of totals/,
+  },
+]
+
+for (const { what, flags, input, start } of AT_LINE) {
+  test(`the refusal of ${what} names its line once`, async t => {
+    await (await begin(t)).fails(`produce table ${flags}`, 1, start, { input })
+  })
+}
+
+test('a stream that stops at a doubtful line continues at that line', async t => {
+  const { fails } = await begin(t)
+  await fails('produce table -k a', 1, /continue with --start-line 2\./, { input: 'x\n\ny\n' })
+})
+
+test('a file with a late doubt about its encoding is refused for that reason, and as a whole', async t => {
+  const { fails, values } = await begin(t)
+  const file = join(folderWith(t, { 'a.txt': `${`${'x'.repeat(1000)}\n`.repeat(1200)}M\u00fcller\n` }), 'a.txt')
+  await fails(`produce table -k a --encoding windows-1252 --file ${file}`, 1, /line 1201 seems to be .*--force/)
+  assert.deepEqual(await values('table'), ['old'])
+})
