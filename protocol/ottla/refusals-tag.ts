@@ -1,4 +1,4 @@
-/** A private tagged field of DescribeCluster, with which the doctor learns what a broker has lately refused. */
+/** Private tagged fields of DescribeCluster, with which the doctor learns what a broker has lately refused. */
 
 import { array, bool, type DecodedFields, int16, int32, message, string, struct } from '../schema.js'
 import { privateMessageTag } from './private-tag.js'
@@ -32,3 +32,16 @@ const Report = message({
 export type ReportedRefusal = DecodedFields<typeof Report.fields>['refusals'][number]
 
 export const REFUSALS_TAG = privateMessageTag(30_041, Report)
+
+const ProducerRefusal = message({
+  name: 'ProducerRefusal',
+  versions: '0',
+  flexible: '0+',
+  fields: {
+    /** The time since the broker has last refused a new producer at its limit of producers. */
+    ageMs: int32,
+  },
+})
+
+/** Comes with `REFUSALS_TAG`, which cannot tell this cause of NOT_ENOUGH_REPLICAS from the others. */
+export const PRODUCER_REFUSAL_TAG = privateMessageTag(30_042, ProducerRefusal)

@@ -580,10 +580,17 @@ export class Node {
     // The cast is safe: a controller-only node serves no API that needs the broker's services.
     if (this.#broker === null) return ofAll as unknown as NodeServices
     const apis = () => this.parts.dispatcher.counters('broker')
+    const { producerRefusedAt } = this.#directories
     return {
       ...ofAll,
       ...this.#broker.services,
-      traffic: { incarnationId, topics: this.#broker.replicas.topics, apis, clock: this.#ports.clock },
+      traffic: {
+        incarnationId,
+        topics: this.#broker.replicas.topics,
+        apis,
+        clock: this.#ports.clock,
+        producerRefusedAt,
+      },
     }
   }
 

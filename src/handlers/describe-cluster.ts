@@ -11,9 +11,9 @@ import { controllerForClients, endpointOf } from './support/cluster-endpoints.js
 import { answerNodeLogins, type NodeLoginsServices } from './support/node-logins.js'
 import {
   type RefusalSources,
-  readRefusals,
   readTrafficCounters,
   type TrafficSources,
+  writeRefusals,
 } from './support/traffic-counters.js'
 
 export interface DescribeClusterServices extends NodeLoginsServices {
@@ -36,7 +36,7 @@ const typeNames: Readonly<Record<number, string>> = { 1: 'BROKER', 2: 'CONTROLLE
  *            MISMATCHED_ENDPOINT_TYPE if the client asks for the other kind. On a broker listener, the reported
  *            controller is a broker. On a controller listener it is the active controller, and the response waits if an
  *            election is in progress. On request, a tagged field (not in Kafka) has those traffic counters of this
- *            broker that the client may see, and another its recent refusals. Two others concern the logins of nodes
+ *            broker that the client may see, and two have its recent refusals. Two others concern the logins of nodes
  *            (node-logins-tag.ts).
  * Needs:     nothing on a broker listener, ALTER on the cluster on a controller listener.
  * Versions:  1 endpoint type, 2 optionally fenced brokers.
@@ -87,9 +87,7 @@ export const describeCluster = handler(
       clusterAuthorizedOperations: clusterOperations(permissions, request.includeClusterAuthorizedOperations),
       ...joinTags(
         traffic && TRAFFIC_TAG.isIn(request) ? TRAFFIC_TAG.write(readTrafficCounters(traffic, permissions)) : {},
-        traffic && REFUSALS_TAG.isIn(request)
-          ? REFUSALS_TAG.write({ refusals: readRefusals(traffic, permissions, session.principal) })
-          : {},
+        traffic && REFUSALS_TAG.isIn(request) ? writeRefusals(traffic, permissions, session.principal) : {},
         loginsTag,
       ),
     }

@@ -15,6 +15,7 @@ import { expectMounted } from '../../metadata/format/mount-points.js'
 import { buildFormatOptions, expectNeverRan, type FormatChoices } from '../../metadata/format/node-format.js'
 import { cushionBytesOf } from '../../runtime/memory-budget.js'
 import { OnceLog } from '../../runtime/once-log.js'
+import type { Millis } from '../../runtime/ports.js'
 import type { BrokerPorts } from '../ports.js'
 import { expectNoAbsentDisk } from './absent-disk.js'
 
@@ -27,6 +28,8 @@ export interface NodeDirectories {
   readonly metadata: LogDirectory
   readonly all: readonly LogDirectory[]
   readonly producerLimit: ProducerLimit
+  /** When that limit has last refused a producer, or -Infinity. */
+  readonly producerRefusedAt: () => Millis
 }
 
 /**
@@ -53,7 +56,7 @@ export function openDirectories(
     logger.warn({ file, reason }, 'a file is missing or damaged: rebuilding its content from the log')
   const queueBytesMax = cushionBytesOf(ports.flightBytesMax) / Math.max(1, node.logDirs.length)
   const io = { mode, buffers, queueBytesMax, now: () => clock.now(), wallTime: () => clock.wallTime() }
-  const producerLimit = createProducerLimit(ports)
+  const producers = createProducerLimit(ports)
 
   const opened: LogDirectory[] = []
   const offline = (path: string, error: Error): LogDirectory => {
@@ -73,7 +76,7 @@ export function openDirectories(
         disk,
         path,
         io,
-        producerLimit,
+        producerLimit: producers.producerLimit,
         resumeStepBytes: ports.resumeStepBytes,
         journal: { partBytes: ports.journalPartBytes, newSalt: () => ports.random.uuid() },
         onFailure: onLateFailure,
@@ -104,17 +107,22 @@ export function openDirectories(
   for (const { path, offline } of opened) {
     if (offline !== null) logger.error({ directory: path }, `starting with a log directory offline: ${offline.message}`)
   }
-  return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of), producerLimit }
+  return { clusterId, data: node.logDirs.map(of), metadata: of(node.metadataLogDir), all: paths.map(of), ...producers }
 }
 
 /** Creates the limit of remembered producers, which logs its refusals. */
-function createProducerLimit({ producersMax, clock, logger }: BrokerPorts): ProducerLimit {
+function createProducerLimit({ producersMax, clock, logger }: BrokerPorts) {
   const log = new OnceLog(clock, (fields, message) => logger.warn(fields, message))
   const text =
     'more producers have written in the last ten minutes than the node can remember, so new ones must retry ' +
     '(NOT_ENOUGH_REPLICAS). Reuse producers instead of creating one per message, or give the node more memory'
-  const onRefused = (): void => log.warn({ producersMax }, text)
-  return new ProducerLimit({ countMax: producersMax, now: () => clock.now(), onRefused })
+  let refusedAt = -Infinity
+  const onRefused = (): void => {
+    refusedAt = clock.now()
+    log.warn({ producersMax }, text)
+  }
+  const producerLimit = new ProducerLimit({ countMax: producersMax, now: () => clock.now(), onRefused })
+  return { producerLimit, producerRefusedAt: () => refusedAt }
 }
 
 /** Checks that an open directory belongs to this node, and gives it an id if it has none. */

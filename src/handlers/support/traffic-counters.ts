@@ -1,15 +1,18 @@
-import type { ReportedRefusal } from '#protocol/ottla/refusals-tag.js'
+import { joinTags, type Tagged } from '#protocol/ottla/private-tag.js'
+import { PRODUCER_REFUSAL_TAG, REFUSALS_TAG, type ReportedRefusal } from '#protocol/ottla/refusals-tag.js'
 import type { TrafficCounters } from '#protocol/ottla/traffic-tag.js'
 import { sum } from '../../base/lists.js'
 import { listRefusals } from '../../replication/partition/recent-refusals.js'
 import { addTraffic, type TopicIndex, type TopicTraffic } from '../../replication/partition/topic-index.js'
-import type { Clock } from '../../runtime/ports.js'
+import type { Clock, Millis } from '../../runtime/ports.js'
 import type { Permissions } from '../../security/acl/authorizer.js'
 import { type Principal, principalText } from '../../security/principal.js'
 
 /** The most topics in one response, at 57 bytes each. */
 const TOPICS_MAX = 10_000
 const REFUSALS_MAX = 10_000
+/** A refused producer is reported for as long as the alert OttlaProducersRefused fires. */
+const PRODUCER_REFUSAL_MS: Millis = 600_000
 
 export interface TrafficSources {
   readonly incarnationId: string
@@ -21,6 +24,7 @@ export interface TrafficSources {
 export interface RefusalSources {
   readonly topics: TopicIndex
   readonly clock: Pick<Clock, 'now'>
+  producerRefusedAt(): Millis
 }
 
 /** Reads the counters that a client may see. With CLUSTER_ACTION it sees all, as it may also replicate all topics. */
@@ -56,8 +60,21 @@ function withRequests(total: TopicTraffic, sources: TrafficSources): TrafficCoun
   return { ...total, failedRequests, produce: responsesOf('Produce'), fetch: responsesOf('Fetch') }
 }
 
+/** Returns the tagged fields that report the broker's recent refusals. */
+export function writeRefusals(
+  sources: RefusalSources,
+  permissions: Pick<Permissions, 'allowsQuietly'>,
+  caller: Principal,
+): Tagged {
+  const ageMs = Math.round(sources.clock.now() - sources.producerRefusedAt())
+  return joinTags(
+    REFUSALS_TAG.write({ refusals: readRefusals(sources, permissions, caller) }),
+    ageMs < PRODUCER_REFUSAL_MS ? PRODUCER_REFUSAL_TAG.write({ ageMs }) : {},
+  )
+}
+
 /** Lists the recent refusals in the topics that the `caller` may describe. */
-export function readRefusals(
+function readRefusals(
   { topics, clock }: RefusalSources,
   permissions: Pick<Permissions, 'allowsQuietly'>,
   caller: Principal,

@@ -44,6 +44,7 @@ export const FINDING_IDS = [
   'topic-config',
   'quota-low',
   'requests-refused',
+  'producers-refused',
   'replication-factor',
   'min-isr',
   'broker-options',

@@ -2,13 +2,13 @@
 
 import { ErrorCode, type ErrorName, errorName } from '#protocol/errors.js'
 import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
-import { REFUSALS_TAG, type ReportedRefusal } from '#protocol/ottla/refusals-tag.js'
+import { PRODUCER_REFUSAL_TAG, REFUSALS_TAG, type ReportedRefusal } from '#protocol/ottla/refusals-tag.js'
 import { allFinished } from '../../base/concurrency.js'
 import { groupBy, sortedBy, sum, unique } from '../../base/lists.js'
 import type { Client } from '../../kafka-client/client.js'
 import { fallback } from '../../kafka-client/failure.js'
 import type { Millis } from '../../runtime/ports.js'
-import { abridged, counted, durationText } from '../../runtime/text.js'
+import { abridged, counted, durationText, nodesText } from '../../runtime/text.js'
 import { doubt, limit, type Note } from './claims.js'
 import { type Finding, newWarning } from './finding.js'
 
@@ -70,7 +70,7 @@ export const REFUSALS: Partial<Record<ErrorName, Refusal>> = {
   NOT_ENOUGH_REPLICAS: {
     reason:
       'too few replicas are in sync, the broker has no room for new producers, or the transaction coordinator or the schema registry is unavailable',
-    findings: ['under-min-isr', 'partitions-offline', 'no-controller'],
+    findings: ['under-min-isr', 'producers-refused', 'partitions-offline', 'no-controller'],
   },
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: { reason: 'the ISR has shrunk during the write', findings: ['under-min-isr'] },
   NOT_LEADER_OR_FOLLOWER: {
@@ -130,11 +130,14 @@ export async function examineRefusals(
   const request = { includeClusterAuthorizedOperations: false, ...REFUSALS_TAG.request }
   const ask = (id: number) =>
     client.toBroker(id, DescribeCluster, request).catch(fallback(undefined, ErrorCode.UNSUPPORTED_VERSION))
-  const reported = (await allFinished(brokers.map(ask))).flatMap(
-    response => REFUSALS_TAG.read(response)?.refusals ?? [],
-  )
+  const responses = await allFinished(brokers.map(ask))
+  const reported = responses.flatMap(response => REFUSALS_TAG.read(response)?.refusals ?? [])
+  const full = brokers.flatMap((node, at) => {
+    const refusal = PRODUCER_REFUSAL_TAG.read(responses[at])
+    return refusal === null ? [] : { node, ageMs: refusal.ageMs }
+  })
 
-  const findings: Finding[] = []
+  const findings: Finding[] = full.length > 0 ? [refusedProducers(full)] : []
   const notes: Note[] = []
   for (const all of groupBy(reported, ({ isWrite, errorCode }) => `${isWrite} ${errorCode}`).values()) {
     const { isWrite, errorCode } = all[0]!
@@ -188,6 +191,18 @@ function refusedRequests(claim: 'write' | 'read', refusals: readonly ReportedRef
       `That error means that ${reason}. ` +
       'The log of the client has the details. This finding ends a minute after the last refusal.',
     notes: doubt([claim], 'brokers refuse some requests'),
+  })
+}
+
+function refusedProducers(brokers: readonly { readonly node: number; readonly ageMs: Millis }[]): Finding {
+  const nodes = nodesText(brokers.map(({ node }) => node))
+  const age = durationText(Math.min(...brokers.map(({ ageMs }) => ageMs)))
+  return newWarning('producers-refused', {
+    problem: `The limit of producers is reached on ${nodes}, so new producers get NOT_ENOUGH_REPLICAS. The last one was refused ${age} ago.`,
+    fix:
+      'A node remembers each idempotent producer for at least ten minutes. Reuse producers instead of creating one ' +
+      'per message, or give the node more memory. This finding ends ten minutes after the last refusal.',
+    notes: doubt(['write'], 'brokers refuse new producers'),
   })
 }
 

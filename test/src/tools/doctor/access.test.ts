@@ -12,6 +12,7 @@ import { startProducer } from '../../../support/transactional-producer.js'
 import { eventually } from '../../../support/wait.js'
 import { commandsFor } from '../../cli/admin/run.js'
 import { diagnose, expectFindings, login, refusing } from '../../cli/doctor/setups.js'
+import { ownNodes } from '../../testing/controls/data/own-nodes.js'
 
 type Rules = NonNullable<NonNullable<Parameters<typeof startBroker>[0]>['acls']>
 
@@ -138,6 +139,21 @@ test("another client's refused writes leave the claim open, and are a finding if
   const lasting = await diagnose(kafka.bootstrapServers)
   assert.match(expectFindings(lasting, 'warning requests-refused').fix, /no key in a compacted topic/)
   assert.equal(lasting.summary.canWrite, null)
+})
+
+test('a broker that is at its limit of producers is a finding once it has refused one', async context => {
+  const node = await ownNodes(context, 1, {}, {}, { producersMax: 1 })
+  const bootstrapServers = node.addresses()[0]!
+  const { ok, run } = commandsFor({ bootstrapServers })
+  await ok('topics create orders')
+  await ok('produce orders', { input: 'first\n' })
+  expectFindings(await diagnose(bootstrapServers))
+
+  const { stderr } = await run('produce orders --timeout 3s', { input: 'second\n' })
+  assert.match(stderr, /run: ottla doctor/)
+  const report = await diagnose(bootstrapServers)
+  assert.match(expectFindings(report, 'warning producers-refused').problem, /limit of producers is reached on node 1/)
+  assert.equal(report.summary.canWrite, null)
 })
 
 test('a leader that refuses fetches is no evidence', async context => {

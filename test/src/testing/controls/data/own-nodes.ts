@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type Broker, createBroker } from '#src/broker/create-broker.js'
+import type { BrokerPorts } from '#src/broker/ports.js'
 import { clusterProfile } from '#src/config/profiles.js'
 import { singleNodeOptions } from '#src/config/single-node.js'
 import { brokerConfigFrom } from '#src/config/start.js'
@@ -24,6 +25,7 @@ export async function ownNodes(
   count: number,
   options: BrokerOptions = {},
   secured: SecurityOptions = {},
+  changedPorts: Partial<BrokerPorts> = {},
 ) {
   const directory = makeTemporaryDirectory()
   const security = new EmbeddedSecurity(secured)
@@ -48,7 +50,7 @@ export async function ownNodes(
       sources: nodeProviderSources(),
     })
     if (!loaded.ok) throw new Error(loaded.lines.join('\n'))
-    const ports = { ...embeddedPorts(true), logger }
+    const ports = { ...embeddedPorts(true), logger, ...changedPorts }
     const choices = { clusterId: 'MkU3OEVBNTcwNTJENDM2Qg', quorum: { kind: 'static' }, ignoreFormatted: true } as const
     format(buildFormatOptions(loaded.config, choices), {
       disk: ports.disk,
