@@ -240,7 +240,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'keeps quiet about deleted records',
     breaks: 'reported',
     episode: 'no-habits',
-    seed: 23,
+    seed: 62,
     edits: [{ file: 'src/tools/backup/source/copier.js', find: 'startOffset <= savedEnd ||', put: 'true ||' }],
   },
   {
@@ -280,7 +280,7 @@ export const MUTANTS: readonly (EpisodeMutant<RunEpisode, Check> | TestedMutant)
     name: 'believes a damaged base offset',
     breaks: 'records',
     episode: 'damaged-batches',
-    seed: 24,
+    seed: 28,
     edits: [
       {
         file: 'src/kafka-client/batch-order.js',
