@@ -1,6 +1,7 @@
 /** Tells an operator what the flip of one bit would change in a damaged batch. */
 
 import type { Guess } from '#protocol/ottla/scrub-tag.js'
+import * as batches from '#protocol/records/batch.js'
 import { crc32c } from '#protocol/records/checksum/crc32c.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { baseOffsetAt } from '#storage/segment/any-batch.js'
@@ -16,6 +17,11 @@ export function describeGuess(before: Buffer, after: Buffer): Guess {
   const checksum = crc32c(after, 0, after.length).toString(16)
   const id = `bit ${bit} of byte ${byte} of the batch at offset ${baseOffsetAt(after, 0)} (${checksum})`
 
+  // A bit in the producer's fields changes no record, but may decide whether consumers get the records as committed.
+  const [oldProducer, producer] =
+    batches.magic(after, 0) === batches.CURRENT_MAGIC ? [before, after].map(describeProducer) : []
+  if (oldProducer !== producer) return { id, changes: [`Before: ${oldProducer}`, `After:  ${producer}`] }
+
   const [old, mended] = [listRecords(before), listRecords(after)]
   const changed = mended.flatMap((text, index) => (text === old[index] ? [] : index))
   const unchanged = mended.includes('unreadable') ? 'The records cannot be shown.' : 'No key, value or offset changes.'
@@ -26,6 +32,16 @@ export function describeGuess(before: Buffer, after: Buffer): Guess {
   const cut = (text: string) => `${from > 0 ? '...' : ''}${text.slice(from, to)}${text.length > to ? '...' : ''}`
   const more = changed.length > 1 ? [`${changed.length} records change in all.`] : []
   return { id, changes: [`Before: ${cut(oldText)}`, `After:  ${cut(newText)}`, ...more] }
+}
+
+function describeProducer(batch: Buffer): string {
+  return [
+    `producer ${batches.exactProducerId(batch, 0)}`,
+    `epoch ${batches.producerEpoch(batch, 0)}`,
+    `sequence ${batches.baseSequence(batch, 0)}`,
+    ...(batches.isTransactional(batch, 0) ? ['in a transaction'] : []),
+    ...(batches.isControl(batch, 0) ? ['control batch'] : []),
+  ].join(', ')
 }
 
 /** Returns each record as a line of ASCII text. */

@@ -27,3 +27,17 @@ test('a compressed batch that does not inflate is unreadable before the flip', (
 test('a bit of the checksum changes no record', () => {
   assert.deepEqual(changesOf(batchWith('a'), 18), ['No key, value or offset changes.'])
 })
+
+test('a bit that decides to which transaction the records belong is shown, although no record changes', () => {
+  const records = [{ timestamp: 1, key: null, value: Buffer.from('a') }]
+  const after = buildBatch({ records, producerId: 6, producerEpoch: 0, baseSequence: 0, isTransactional: true })
+  const changesAt = (at: number, mask: number) => {
+    const before = Buffer.from(after)
+    before[at]! ^= mask
+    return describeGuess(before, after).changes
+  }
+  const [attributesAt, producerIdAt] = [22, 50]
+  const mended = 'After:  producer 6, epoch 0, sequence 0, in a transaction'
+  assert.deepEqual(changesAt(attributesAt, 0x10), ['Before: producer 6, epoch 0, sequence 0', mended])
+  assert.deepEqual(changesAt(producerIdAt, 1), ['Before: producer 7, epoch 0, sequence 0, in a transaction', mended])
+})
