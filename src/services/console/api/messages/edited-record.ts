@@ -87,7 +87,7 @@ function lacksIndexes(record: RecordBytes, part: Part, { message }: Content, cod
 /** Encodes the decoded key or value of a record, as an edit without changes would. Undefined if that is refused. */
 async function encodeAgain(content: Content, record: RecordBytes, part: Part, codec: RecordCodec) {
   try {
-    return bufferOf((await encodeRecord({ [part]: toInput(content) }, codec, record))[part]!)
+    return bufferOf((await editedRecord({ [part]: toInput(content) }, codec, record))[part]!)
   } catch (error) {
     if (error instanceof HttpError) return undefined
     throw error

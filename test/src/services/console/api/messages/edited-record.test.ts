@@ -115,6 +115,16 @@ test('an edited Protobuf value gets no message indexes if the original has none'
     assert.deepEqual(await resent(prefixOf(id) + payload, null, { value }), [`${prefixOf(id)}08ac02`])
 })
 
+test('the lack of message indexes is no reason to warn that other bytes may change', async () => {
+  const schema = 'syntax = "proto3"; message M { int32 n = 1; int32 m = 2; }'
+  const { id } = await registry('/subjects/unwarned-value/versions', { schemaType: 'PROTOBUF', schema })
+  const isForeign = async (payload: string) => (await detailsOf(prefixOf(id) + payload)).value.isForeign
+  assert.deepEqual(
+    { inOrder: await isForeign('08051006'), swapped: await isForeign('10060805') },
+    { inOrder: undefined, swapped: true },
+  )
+})
+
 test('an edit inside a sized block leaves the later fields to a reader that skips the block', async () => {
   const items = { type: 'array', items: record('Item', { sku: 'string', qty: 'int' }) }
   const schema = record('Order', { id: 'long', items, total: 'long', status: 'string' })
