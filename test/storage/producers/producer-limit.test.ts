@@ -70,6 +70,22 @@ test('a producer makes room after ten idle minutes, in whichever log it is, and 
   assert.deepEqual({ first: idsOf(first), second: idsOf(second) }, { first: [2, 3, 4], second: [] })
 })
 
+test('a follower makes room by evicting idle producers too', () => {
+  const { first, time } = twoLogs(10)
+  for (const id of idsFrom(0, 10)) replicate(first, id, true)
+  time.seconds = 601
+  replicate(first, 10, true)
+  assert.deepEqual(idsOf(first), idsFrom(1, 10))
+})
+
+test('several new producers find room within one second if enough others are idle', () => {
+  const { first, time } = twoLogs(10)
+  for (const id of idsFrom(0, 10)) write(first, id)
+  time.seconds = 601
+  for (const id of idsFrom(10, 3)) write(first, id)
+  assert.deepEqual(idsOf(first), idsFrom(3, 10))
+})
+
 test('a round of evictions ends at the first producer that is not idle', () => {
   const { first, time } = twoLogs(200)
   write(first, 0)

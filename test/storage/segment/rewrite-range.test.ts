@@ -61,3 +61,22 @@ test('a range is refused if the file has lost its end', () => {
   const [first, second] = batchesOf(100, 100)
   assert.throws(() => rewritten(first!, first!.length + second!.length), { code: 'EIO' })
 })
+
+test('the descriptor is closed after a refusal', t => {
+  const disk = new SimDisk()
+  const file = disk.open(PATH, { create: true })
+  t.mock.method(disk, 'open', () => file)
+  const close = t.mock.method(file, 'close')
+  assert.throws(() => runJobNow(disk, calls => rewriteRange(calls, PATH, { position: 0, end: 1 })), { code: 'EIO' })
+  assert.equal(close.mock.callCount(), 1)
+})
+
+test('a range is refused if it ends within a header', () => {
+  const [first, second] = batchesOf(100, 100)
+  assert.throws(() => rewritten(Buffer.concat([first!, second!.subarray(0, 20)])), { code: 'EIO' })
+})
+
+test('a range is refused if a batch has the offset of the one before it', () => {
+  const [first] = batchesOf(100)
+  assert.throws(() => rewritten(Buffer.concat([first!, first!])), { code: 'EIO' })
+})

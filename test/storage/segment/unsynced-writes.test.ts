@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as settle } from 'node:timers/promises'
 import type { PartitionLog } from '#storage/log/log.js'
+import { UnsyncedWrites } from '#storage/segment/unsynced-writes.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { acknowledge, JOURNAL, type JournalRig, journalRig, segmentPath } from '../journal/support.js'
-import { put, startMs, values } from '../support.js'
+import { batchOf, put, startMs, values } from '../support.js'
 
 /** The ways in which a log lets the journal forget its entries. */
 const FREEINGS: Record<string, (rig: JournalRig, log: PartitionLog) => Promise<unknown>> = {
@@ -105,3 +106,40 @@ for (const mode of ['inline', 'adaptive'] as const) {
     assert.deepEqual(rewritesSince(disk, start), [])
   })
 }
+
+/** Returns a function that notes a write at a position, and one that tells where the unsynced writes begin. */
+function tracked() {
+  const [writes, file] = [new UnsyncedWrites(), new SimDisk().open('/segment', { create: true })]
+  const write = (position: number): void => writes.note(file, position, batchOf(), 0)
+  return { writes, write, oldest: () => writes.oldest?.position ?? null }
+}
+
+test('of two syncs that overlap, only the later one confirms writes', () => {
+  const { writes, write, oldest } = tracked()
+  write(0)
+  const endFirst = writes.beginSync()
+  write(100)
+  const endSecond = writes.beginSync()
+  write(200)
+  write(300)
+  endFirst()
+  assert.equal(oldest(), 0)
+  endSecond()
+  assert.equal(oldest(), 200)
+})
+
+for (const [position, left] of [[101, 100] as const, [100, null] as const])
+  test(`a truncation at byte ${position} ${left === null ? 'forgets' : 'keeps'} a write at byte 100`, () => {
+    const before = tracked()
+    before.write(100)
+    before.writes.truncate(position)
+    assert.equal(before.oldest(), left)
+
+    const during = tracked()
+    during.write(0)
+    const endSync = during.writes.beginSync()
+    during.write(100)
+    during.writes.truncate(position)
+    endSync()
+    assert.equal(during.oldest(), left)
+  })
