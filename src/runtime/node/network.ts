@@ -171,7 +171,11 @@ function openConnection(options: ConnectOptions, shared: Shared): Promise<Connec
     }
     // On Deno, use 'data' events, because its TLS never reads from a socket with the option `onread`.
     const usesData = process.versions.deno !== undefined
-    const socket = new net.Socket((usesData ? {} : { onread }) as unknown as net.SocketConstructorOpts)
+    const socket = new net.Socket({
+      noDelay: true,
+      keepAlive: true,
+      ...(usesData ? {} : { onread }),
+    } as net.SocketConstructorOpts)
     const fail = (why: string, cause?: unknown): void => {
       cancelTimeout()
       socket.destroy()
@@ -180,7 +184,7 @@ function openConnection(options: ConnectOptions, shared: Shared): Promise<Connec
     const cancelTimeout = startTimer(timeoutMs, () => fail(`no response within ${timeoutMs} ms`))
     socket.once('error', error => fail(reason(error), error))
     const lookup = connectionLookup({ isWaiting: () => connection === null && !socket.destroyed, abort: fail })
-    socket.connect({ host, port, lookup, noDelay: true, keepAlive: true }, () => {
+    socket.connect({ host, port, lookup }, () => {
       cancelTimeout()
       socket.removeAllListeners('error')
       socket.pause()

@@ -281,6 +281,25 @@ test('outgoing and accepted connections behave the same', async () => {
   await listener.close()
 })
 
+test('an outgoing connection sends small writes at once, and has TCP keep-alive', async t => {
+  type Handle = Record<'setNoDelay' | 'setKeepAlive', (enable: boolean) => number>
+  const network = createNodeNetwork()
+  const listener = await network.listen({ host: '127.0.0.1', port: 0, backlog: 10 }, peer => peer.destroy())
+  t.after(() => listener.close())
+  const connect = t.mock.method(net.Socket.prototype, 'connect')
+  const connecting = network.connect({ host: '127.0.0.1', port: listener.port, timeoutMs: 60_000 })
+
+  // Node.js sets both options on the handle when the connection is established.
+  const { _handle: handle } = connect.mock.calls[0]!.this as { _handle: Handle }
+  const setters = [t.mock.method(handle, 'setNoDelay'), t.mock.method(handle, 'setKeepAlive')]
+  const connection = await connecting
+  connection.destroy()
+  assert.deepEqual(
+    setters.map(({ mock }) => mock.calls[0]?.arguments[0]),
+    [true, true],
+  )
+})
+
 test('a connection that cannot be accepted is reported, and the listener continues', async context => {
   const made = context.mock.method(net, 'createServer')
   const errors: string[] = []
