@@ -3,7 +3,7 @@
 #   docker build -t ottla .
 #   docker run -p 127.0.0.1:9092:9092 ottla
 #
-# NODE_IMAGE: any Debian or Ubuntu image with Node.js 20.19, 22.12 or newer and npm. The final image gets only the programs it
+# NODE_IMAGE: any Debian or Ubuntu image with Node.js 26.1 or newer and npm. The final image gets only the programs it
 # needs from there, and the libraries they load, so it is little more than Node.js itself.
 ARG NODE_IMAGE=node:26-trixie-slim
 

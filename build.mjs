@@ -116,6 +116,12 @@ mkdirSync('dist', { recursive: true })
 const bundled = target === 'modules' ? null : fingerprint(...SETTINGS, ...SOURCE, 'web', 'rolldown.config.mjs')
 
 compile('source', 'tsconfig.json', versionsOf(SOURCE))
+// npm only warns about `engines`, and the next steps would fail with a less clear error.
+const problem = (await import('./dist/src/cli/node-build.js')).explainOldNode()
+if (problem !== null) {
+  console.error(problem)
+  process.exit(1)
+}
 if (target !== 'package') {
   compile('tests', 'tsconfig.json', versionsOf(['test'], JSON.parse(readFileSync('tsconfig.json', 'utf8')).exclude))
   compile('page', 'web/tsconfig.json', versionsOf(['web', 'test/web']))

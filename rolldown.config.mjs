@@ -71,6 +71,7 @@ const plainFields = {
     if (!isHot(id) || !/^(export )?class /m.test(source)) return null
     const renamed = withoutPrivateNames(source, parseSync(id, source).program)
     const { code, errors } = transformSync(id, renamed, {
+      // Only a target without class fields makes the compiler assign them in the constructor.
       target: 'es2021',
       assumptions: { setPublicClassFields: true },
     })
@@ -149,6 +150,7 @@ const loadLibrary = `function loadLibrary(createRequire, ownPath) {
 const OUTSIDE_SANDBOX =
   '// Jest runs modules in a sandbox that has its own globals, mocks and fake timers. The broker runs outside of it.'
 
+// An older Node.js lacks `getBuiltinModule`, but must get as far as the check of its version.
 const requireEntry = `'use strict'
 ${OUTSIDE_SANDBOX}
 const modules = process.getBuiltinModule?.('node:module') ?? require('node:module')
@@ -316,8 +318,17 @@ const bundles = [
     input: 'dist/src/main.js',
     platform: 'node',
     external: matching(/\/cli\/program\.js$/),
+    // A Node.js that is too old must get as far as the check of its version, even one that lacks `?.` and `node:`.
+    transform: { target: 'es2019' },
     output: [
-      { dir, format: 'cjs', entryFileNames: '[name].cjs', dynamicImportInCjs: false, comments: false },
+      {
+        dir,
+        format: 'cjs',
+        entryFileNames: '[name].cjs',
+        paths: id => id.replace(/^node:/, ''),
+        dynamicImportInCjs: false,
+        comments: false,
+      },
       { dir, format: 'esm', comments: false },
     ],
   },

@@ -5,7 +5,7 @@ export interface Deferred<T = void> {
   readonly reject: (error: unknown) => void
 }
 
-/** Creates a promise that other code settles later, like `Promise.withResolvers`, which Node.js 20 lacks. */
+/** Creates a promise that other code settles later, like `Promise.withResolvers`. */
 export function deferred<T = void>(): Deferred<T> {
   let resolve!: Deferred<T>['resolve']
   let reject!: Deferred<T>['reject']

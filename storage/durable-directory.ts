@@ -1,7 +1,7 @@
 import * as systemPaths from 'node:path'
 import { type Disk, hasCode } from './disk.js'
 
-type PathRules = Pick<systemPaths.PlatformPath, 'dirname' | 'resolve' | 'sep'>
+type PathRules = Pick<typeof systemPaths, 'dirname' | 'resolve' | 'sep'>
 
 /** Returns the parent folder of a path: '.' for a bare name, and the path itself for a root or a drive. */
 export function parentOf(path: string, paths: PathRules = systemPaths): string {

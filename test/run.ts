@@ -24,7 +24,7 @@ const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
 /**
  * Tests keep all cores busy, and run most code only briefly. So V8 should collect garbage less often and without helper
- * threads, and optimize only very hot functions. Two flags exist only in some versions of Node.js.
+ * threads, and optimize only very hot functions.
  * A compiler thread can also deadlock a process that is ending: https://github.com/nodejs/node/issues/54918
  */
 const V8_FLAGS = [
@@ -34,8 +34,6 @@ const V8_FLAGS = [
   '--single-threaded-gc',
   '--no-concurrent-recompilation',
 ]
-if (process.version.startsWith('v20.')) V8_FLAGS.push('--interrupt-budget=1000000')
-if (process.version.startsWith('v24.')) V8_FLAGS.push('--external-memory-accounted-in-global-limit')
 
 // No test may depend on the authorities that this machine trusts, and reading them delays each new process.
 const { NODE_EXTRA_CA_CERTS: _, ...inherited } = process.env

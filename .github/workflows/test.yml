@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24, 26]
+        node: ['26.1', '26']
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7

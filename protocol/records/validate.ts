@@ -380,7 +380,7 @@ export function* checkInPieces(
  *   - INVALID_RECORD if a record is invalid or has no key on a compacted topic, or if their number is wrong;
  *   - INVALID_TIMESTAMP for timestamps that the topic does not accept;
  *   - UNKNOWN_SERVER_ERROR for data that cannot be decompressed, as Kafka does;
- *   - UNSUPPORTED_COMPRESSION_TYPE if the compression type is not loaded;
+ *   - UNSUPPORTED_COMPRESSION_TYPE if the compression type is unknown;
  *   - LargeBatchError above `inflatedBytesMax`, or above the limits of the event loop.
  */
 export function validateRecords(

@@ -12,8 +12,8 @@ import { identifyNodeBuild } from './node-build.js'
  *               broker.<id>.<node>.cache   the bytecode of its functions that run at startup
  *
  * <id> is the script's hash, and <node> names the build of Node.js that made the bytecode. Every other build compiles
- * the script instead. We cannot leave that decision to V8, which compares only its version and flags: all releases of
- * Node.js 20 have the same V8 version, and crash on each other's bytecode.
+ * the script instead. We cannot leave that decision to V8, which compares only its version and flags: different
+ * releases of Node.js can have the same V8 version, and crash on each other's bytecode.
  */
 
 export interface CompiledScript {
@@ -59,7 +59,7 @@ export class CompiledScripts {
   readonly #modules = new Map<string, { exports: Exports }>()
 
   /**
-   * `shownFolder` is the folder that stack traces show. Node.js 20 stores it in the bytecode, so the build passes a
+   * `shownFolder` is the folder that stack traces show. V8 may store it in the bytecode, so the build passes a
    * placeholder instead of its own path. `onCompiled` receives each script before it runs. This class keeps no
    * reference to a script, so that the bytecode can be freed.
    */

@@ -6,7 +6,7 @@ const HEADER_BYTES = 4096
 const LAUNCHER_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * Names the build of Node.js that runs this process, such as `v20.20.2-5f3a09c1`. Returns null on other runtimes, and
+ * Names the build of Node.js that runs this process, such as `v26.1.0-5f3a09c1`. Returns null on other runtimes, and
  * if the executable cannot be read. The version alone is not enough, because distributions patch V8 and build their own
  * snapshots of its heap.
  */
@@ -40,6 +40,6 @@ export function identifyNodeBuild(executable = process.execPath): string | null 
 /** Returns a message if this Node.js is not one of `engines` in package.json, which npm does not enforce. */
 export function explainOldNode(version = process.versions.node): string | null {
   const [major = 0, minor = 0] = version.split('.').map(Number)
-  if (major > 22 || (major === 22 && minor >= 2) || (major === 20 && minor >= 19)) return null
-  return `Ottla needs Node.js 20.19, 22.2 or newer, but this is Node.js ${version}. Install a newer version.`
+  if (major > 26 || (major === 26 && minor >= 1)) return null
+  return `Ottla needs Node.js 26.1 or newer, but this is Node.js ${version}. Install a newer version.`
 }

@@ -121,6 +121,17 @@ export function createProgram(around: ProgramContext): { program: Command; clust
   return { program, cluster }
 }
 
+/** Keeps surplus arguments out of Commander's error, because the shell splits an unquoted password at its spaces. */
+function hideExcessArguments(command: Command): Command {
+  const { outputError } = command.configureOutput()
+  command.configureOutput({
+    outputError: (text, write) =>
+      outputError!(text.replace(/^(error: too many arguments.*? but got \d+): .*/s, '$1.\n'), write),
+  })
+  for (const subcommand of command.commands) hideExcessArguments(subcommand)
+  return command
+}
+
 /** Defines the commands that `args` may need. Leaving out the others lets nodes and health checks start faster. */
 async function createProgramFor(args: readonly string[], around: ProgramContext): Promise<Command> {
   const wantsHelp = args.includes('--help') || args.includes('-h')
@@ -138,7 +149,7 @@ async function createProgramFor(args: readonly string[], around: ProgramContext)
 /** Runs a command line, and sets the exit status of the process. */
 export async function run(args: readonly string[], around: ProgramContext): Promise<void> {
   if (isOutputFile()) (await import('./standard-files.js')).reportShortWrites()
-  const program = await createProgramFor(args, around)
+  const program = hideExcessArguments(await createProgramFor(args, around))
   // Leave --version to the subcommand. Otherwise `schemas get orders-value --version 2` would print Ottla's version.
   if (args[0] === 'schemas') program.enablePositionalOptions()
   const cluster = program.commands.find(command => command.name() === 'cluster')

@@ -121,12 +121,8 @@ export function pooledBytes(bytes: number): number {
  * access to a typed array for it, so ordinary traffic on a large node never gets here.
  */
 function freeAtOnce({ buffer }: Buffer): void {
-  const memory = buffer as ArrayBuffer & { transfer?: (bytes: number) => ArrayBuffer }
-  if (memory.transfer !== undefined) return void memory.transfer(0)
-  // Node.js 20 lacks `transfer`, but frees what is sent to a closed port.
-  const { port1 } = new MessageChannel()
-  port1.close()
-  port1.postMessage(null, [memory])
+  const memory = buffer as ArrayBuffer
+  memory.transfer(0)
 }
 
 function capacityOf(index: number): number {

@@ -7,7 +7,7 @@ import { patiently } from './node-patience.js'
 import { poolShares } from './node-pool-shares.js'
 import { restoreSpareDescriptors } from './node-spare-descriptors.js'
 
-export type FileSystemStats = Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize', number> & { frsize?: number }>
+export type FileSystemStats = Readonly<Record<'type' | 'blocks' | 'bavail' | 'bsize' | 'frsize', number>>
 
 /** The calls that run off the event loop. All but `prefetch` are those of `node:fs`, in their synchronous forms. */
 export interface Calls {

@@ -9,17 +9,13 @@ import { noteFallback, requireTested } from '#protocol/records/native-package.js
  */
 
 /** The versions of `@koromix/koffi-linux-*` that may be loaded. */
-export const callPackageVersions: readonly string[] = ['3.5.1']
+export const callPackageVersions: readonly string[] = ['3.6.0']
 
 /** The system call number of preadv2 for each processor. Older versions of musl have no wrapper for it. */
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
 /** The system call number of cachestat, which Linux has since 6.5. */
 const CACHESTAT = 451
-
-/** Room for a `struct statvfs`, which has 14 words of 64 bits in glibc and musl, and the index of `f_frsize` in it. */
-const STATVFS_WORDS = 32
-const FRSIZE_WORD = 1
 
 const RWF_NOWAIT = 8
 const POSIX_FADV_DONTNEED = 4
@@ -56,15 +52,11 @@ export interface LinuxCalls {
   accept(listener: number): number
   /** syncfs in the thread pool. Resolves with whether it has succeeded. */
   syncFileSystem(descriptor: number): Promise<boolean>
-  /** statvfs: the unit in which the file system of `path` counts its blocks (`f_frsize`), or 0 after an error. */
-  fragmentBytes(path: string): number
-  /** Like `fragmentBytes`, in the thread pool. */
-  fragmentBytesAsync(path: string): Promise<number>
   /** Sends bytes with MSG_MORE, so that the kernel can put them in one packet with the next send. */
   sendMore(socket: number, bytes: Uint8Array): number
 }
 
-type Value = string | number | number[] | Uint8Array | Uint32Array | BigUint64Array
+type Value = number | number[] | Uint8Array | Uint32Array | BigUint64Array
 
 interface Call {
   (...values: Value[]): number | bigint
@@ -137,7 +129,6 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
   const send = libc.func('long send(int, const void *, size_t, int)')
   const accept4 = libc.func('int accept4(int, intptr_t, intptr_t, int)')
   const syncfs = libc.func('int syncfs(int)')
-  const statvfs = libc.func('int statvfs(const char *, _Out_ uint64_t *)')
 
   const pageBytes = Number(libc.func('int getpagesize()')())
   if (reportsAllAsCached(mmap, mincore, munmap)) throw new Error('the kernel reports all pages as cached')
@@ -184,24 +175,6 @@ function bindCalls(koffi: Koffi, preadv2Number: number): LinuxCalls {
     accept: listener => checked(accept4(listener, 0, 0, SOCK_CLOEXEC)),
     syncFileSystem: descriptor =>
       new Promise(resolve => syncfs.async(descriptor, (error, result) => resolve(!error && result === 0))),
-    ...bindFragmentCalls(statvfs),
     sendMore: (socket, bytes) => checked(send(socket, bytes, bytes.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)),
-  }
-}
-
-function bindFragmentCalls(statvfs: Call): Pick<LinuxCalls, 'fragmentBytes' | 'fragmentBytesAsync'> {
-  return {
-    fragmentBytes(path) {
-      const fields = new Array<number>(STATVFS_WORDS).fill(0)
-      return statvfs(path, fields) === 0 ? Number(fields[FRSIZE_WORD]) : 0
-    },
-    fragmentBytesAsync(path) {
-      const fields = new Array<number>(STATVFS_WORDS).fill(0)
-      return new Promise(resolve =>
-        statvfs.async(path, fields, (error, result) =>
-          resolve(!error && result === 0 ? Number(fields[FRSIZE_WORD]) : 0),
-        ),
-      )
-    },
   }
 }

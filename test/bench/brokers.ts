@@ -79,14 +79,14 @@ export function commandOf(directory: string): string {
 
 export const ottla: Kind = ottlaOf('Ottla', OTTLA_MAIN, OTTLA_PORT)
 
-export function ottlaOf(name: Kind['name'], main: string, port: number, node = OTTLA_NODE): Kind {
+export function ottlaOf(name: Kind['name'], main: string, port: number): Kind {
   return {
     name,
     port,
     command(directory, options) {
       const overrides = Object.entries(options).flatMap(([option, value]) => ['--override', `${option}=${value}`])
       const args = [main, 'start', '--port', String(port), '--data', join(directory, 'data'), ...overrides]
-      return { file: node, args }
+      return { file: OTTLA_NODE, args }
     },
   }
 }

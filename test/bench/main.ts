@@ -22,17 +22,11 @@
  * npm run bench -- backup [options]      compares backup and restore with a plain consumer and a file copy
  * npm run bench -- mirror [options]      compares the mirror with MirrorMaker 2, and measures its lag and a move
  * npm run bench -- remote-segments [options] measures the start of a node with many remote segments
- * npm run bench -- versions [options]    compares the versions of Node.js
  * npm run bench -- --against REV         compares this version with an older commit
  *
- * All run on the Node.js of the container image, which is installed if necessary.
  * With --write, a benchmark puts its main tables into test/bench/RESULTS.md.
  */
 
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { nodeOfVersion } from '../compat/cache.js'
-import { versions } from '../compat/versions.js'
 import { compareWithCommit } from './against/main.js'
 import { autoBalanceBench } from './auto-balance/main.js'
 import { backupBench } from './backup.js'
@@ -56,7 +50,6 @@ import { syncedBench } from './synced/main.js'
 import { testingBench } from './testing/main.js'
 import { tieredBench } from './tiered/main.js'
 import { transactionBench } from './transactions.js'
-import { versionsBench } from './versions.js'
 import { volumeBench } from './volume/main.js'
 
 const BENCHMARKS: Readonly<Record<string, (args: readonly string[]) => Promise<void> | void>> = {
@@ -81,26 +74,10 @@ const BENCHMARKS: Readonly<Record<string, (args: readonly string[]) => Promise<v
   tiered: tieredBench,
   backup: backupBench,
   mirror: mirrorBench,
-  versions: versionsBench,
   'remote-segments': remoteSegmentsBench,
 }
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(1))
-
-function makeCodeCache(node: string): void {
-  execFileSync(node, ['dist/src/cli/make-code-cache.js', 'dist/bundle'], { stdio: 'ignore' })
-}
-
-if (process.versions.node.split('.')[0] !== versions.node.split('.')[0]) {
-  const node = await nodeOfVersion(versions.node)
-  // The code cache is valid only for the Node.js version that made it. Rebuild it, as an installation would.
-  makeCodeCache(node)
-  const child = spawn(node, process.argv.slice(1), { stdio: 'inherit' })
-  process.once('exit', () => child.kill())
-  const [status] = await once(child, 'exit')
-  makeCodeCache(process.execPath)
-  process.exit(status ?? 1)
-}
 
 // `publish` reads --write.
 const args = process.argv.slice(2).filter(arg => arg !== '--write')

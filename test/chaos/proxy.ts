@@ -146,7 +146,7 @@ class Connection {
     this.#options = options
     this.#network = network
     network.connections.add(this)
-    near.on('data', bytes => this.#take(bytes))
+    near.on('data', (bytes: Buffer) => this.#take(bytes))
     near.on('end', () => this.#push(this.#there, null))
     near.on('error', () => this.destroy())
     near.on('close', () => this.#closed())
@@ -227,7 +227,7 @@ class Connection {
     const { host, target } = this.#options
     const far = netConnect({ host, port: target, allowHalfOpen: true, noDelay: true })
     this.#far = far
-    far.on('data', bytes => this.#push(this.#back, bytes))
+    far.on('data', (bytes: Buffer) => this.#push(this.#back, bytes))
     far.on('end', () => this.#push(this.#back, null))
     far.on('error', () => this.#push(this.#back, null))
     far.on('close', () => this.#closed())

@@ -51,13 +51,6 @@ export async function npmPackages(name: string, dependencies: Readonly<Record<st
   })
 }
 
-/** Returns a Node.js that is new enough for all clients: this one, or one from an npm package. */
-export async function newNode(): Promise<string> {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  if (major > 24 || (major === 24 && minor >= 6) || (major === 22 && minor >= 22)) return process.execPath
-  return nodeOfVersion(versions.node)
-}
-
 /** Installs one version of Node.js from its npm package, and returns the binary. */
 export async function nodeOfVersion(version: string): Promise<string> {
   const name = `node-${process.platform}-${process.arch}`

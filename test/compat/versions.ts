@@ -10,11 +10,12 @@ export const versions = {
   lz4js: '0.2.0',
   zstdWasm: '0.0.27',
   platformatic: '2.20.0',
-  /** The Node.js version for benchmarks, and for clients that need a newer one than the tests run on. */
   node: '26.15.1',
-  oldestNode: '20.20.2',
-  nodesWithZstd: ['22.24.0', '24.21.0', '26.15.1'],
-  nodeForWindows: '22.24.0',
+  /** The first version that `engines` in package.json allows. */
+  oldestNode: '26.1.0',
+  /** Ottla refuses these. The first is that of Ubuntu 22.04, and cannot parse `?.`. */
+  refusedNodes: ['12.22.12', '24.21.0'],
+  nodeForWindows: '26.15.0',
   bun: '1.5.0',
   deno: '2.9.10',
   testcontainersNode: '12.2.0',
@@ -40,7 +41,7 @@ export const versions = {
   oldPytest: '6.2.5',
   oldPluggy: '0.13.1',
   pytestXdist: '3.9.0',
-  nodejsWheel: '24.19.0',
+  nodejsWheel: '26.15.1',
   pip: '26.3.1',
   ruff: '0.17.9',
   mypy: '2.5.0',

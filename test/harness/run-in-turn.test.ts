@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { canRunInTurn } from '../support/shared-processes.js'
 import { scratchFolder } from '../support/system/scratch-folder.js'
 
 for (const [title, body, message] of [
@@ -19,7 +18,7 @@ for (const [title, body, message] of [
     /a\.mjs: .*TCPServerWrap/,
   ],
 ] as const) {
-  test(title, { skip: !canRunInTurn('') }, t => {
+  test(title, t => {
     const cwd = scratchFolder(t)
     for (const [name, code] of Object.entries({ 'a.mjs': body, 'b.mjs': '' })) {
       writeFileSync(join(cwd, name), `import { test } from 'node:test'\ntest('t', async () => { ${code} })`)

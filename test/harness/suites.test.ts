@@ -33,7 +33,7 @@ test('each suite is in the manual and in .ci/run --long, and the nightly workflo
   expectBetween('docs/internals/development.md', 'suites', lists.join('\n'))
 
   // Leave out Kubernetes, whose suite needs cgroup v1, which GitHub's runners lack. Also leave the part 'tests' out of
-  // `eachChange`, because a separate job runs it on each Node.js version.
+  // `eachChange`, because a separate job runs it on the oldest and the latest Node.js.
   const nightly = Object.keys(PARTS).filter(part => part !== 'kubernetes')
   const eachChange = nightly.filter(part => part !== 'tests' && SUITES.some(one => one.part === part && one.short))
   expectGenerated('.github/workflows/nightly.yml', /(part: \[).*(\])/, nightly.join(', '))

@@ -24,8 +24,6 @@ export interface SuiteRow {
   readonly load: Load
   /** True if the suite uses the fixed ports of the manual or the compose files. Only one such suite runs at a time. */
   readonly hasFixedPorts?: boolean
-  /** It uses no real network, disk or clock, so it runs on the Node.js of the container image, which is faster. */
-  readonly isSimulated?: boolean
 }
 
 /** The suites of each part. The GitHub workflows have a job for each part. */
@@ -91,7 +89,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--simulated $NEW_SEEDS'],
       budget: 200,
       load: 'background',
-      isSimulated: true,
     },
     sim: {
       script: 'sim',
@@ -100,7 +97,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--seed $SEED --runs 200 --brief'],
       budget: 130,
       load: 'background',
-      isSimulated: true,
     },
     'sim-moves': {
       script: 'sim',
@@ -109,7 +105,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--moves yes --seed $SEED --runs 500 --brief'],
       budget: 60,
       load: 'background',
-      isSimulated: true,
     },
     'sim-sick': {
       script: 'sim',
@@ -118,7 +113,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--sick yes --seed $SEED --runs 1000 --brief'],
       budget: 60,
       load: 'background',
-      isSimulated: true,
     },
     'sim-mutants': {
       script: 'sim',
@@ -127,7 +121,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--mutants'],
       budget: 120,
       load: 'background',
-      isSimulated: true,
     },
     'sim-backup': {
       script: 'sim:backup',
@@ -136,7 +129,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--from $SEED --runs 300', '--mutants'],
       budget: 20,
       load: 'background',
-      isSimulated: true,
     },
     'sim-mirror': {
       script: 'sim:mirror',
@@ -145,7 +137,6 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       long: ['--from $SEED --runs 200', '--episode restore --from $SEED --runs 50', '--mutants'],
       budget: 30,
       load: 'background',
-      isSimulated: true,
     },
   },
   protocol: {
@@ -344,8 +335,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       question: "Does the package work on Bun, Deno and Windows' Node.js, and in bundled programs?",
       short: [
         "--match=round-trip --match=restart --match=tls --match=command-start --match='test with' " +
-          "--match=permissions --match='import.mjs esm' --match='webpack require' --match='Node.js 24' " +
-          "--match=ulimit --match='deleted topic'",
+          "--match=permissions --match='import.mjs esm' --match='webpack require' --match=decoders " +
+          "--match='deleted topic'",
       ],
       budget: 120,
       load: 'cpu',

@@ -19,7 +19,7 @@ function ask(bootstrap: string, apiKey: number, version: number, body: Uint8Arra
     socket.on('error', reject)
     socket.on('close', () => reject(new Error('the broker closed the connection')))
     socket.on('connect', () => socket.write(frameOf(apiKey, version, body)))
-    socket.on('data', chunk => {
+    socket.on('data', (chunk: Buffer) => {
       chunks.push(chunk)
       const whole = Buffer.concat(chunks)
       if (whole.length < 4 || whole.length < 4 + whole.readInt32BE(0)) return

@@ -1,9 +1,11 @@
+import assert from 'node:assert/strict'
 import { copyFileSync, cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { npmPackages } from '../compat/cache.js'
+import { explainOldNode } from '#src/cli/node-build.js'
+import { nodeOfVersion, npmPackages } from '../compat/cache.js'
 import { versions } from '../compat/versions.js'
 import { temporaryFolder } from '../harness/checks.js'
-import { runOrThrow } from '../harness/process.js'
+import { run, runOrThrow } from '../harness/process.js'
 import { matchesAny, requireMatches } from '../harness/selection.js'
 import { defineSuite } from '../harness/suite.js'
 import { installInto, type Project, packedPackage, projectIn } from './package.js'
@@ -28,19 +30,22 @@ records with kafkajs. Each TEXT chooses checks by their name.
 
   the tarball   into an empty project on each Node.js, for the command, import and require
   the git URL   which npm clones and builds; without changes that are not committed
+  the refusal   of a Node.js that is too old
   the others    test runners and TypeScript compilers`,
   operands: '[TEXT]...',
   async run(context, { operands }) {
-    const binary = `node-${process.platform}-${process.arch}`
-    const aliases = Object.entries(nodes).map(([name, version]) => [aliasOf(name), `npm:${binary}@${version}`])
-    const binaries = join(await npmPackages('install-nodes', Object.fromEntries(aliases)), 'node_modules')
+    const binaries = new Map<string, string>()
+    for (const [name, version] of Object.entries(nodes)) binaries.set(name, await nodeOfVersion(version))
     const toolsFolder = await npmPackages('install-tools', tools)
     const tarball = await packedPackage()
     const root = temporaryFolder(context, 'install')
-    const projectOn: ProjectOn = (node, name) =>
-      projectIn(join(root, aliasOf(name)), join(binaries, aliasOf(node), 'bin', 'node'))
+    const projectOn: ProjectOn = (node, name) => projectIn(join(root, aliasOf(name)), binaries.get(node)!)
 
-    const steps = [...emptyProjectSteps(projectOn, tarball, root), ...toolSteps(projectOn, tarball, toolsFolder)]
+    const steps = [
+      ...emptyProjectSteps(projectOn, tarball, root),
+      refusalStep(projectOn, tarball),
+      ...toolSteps(projectOn, tarball, toolsFolder),
+    ]
     requireMatches(steps, operands)
     const chosen = steps.filter(({ name }) => matchesAny(name, operands))
     await runSteps(context, chosen, JOBS)
@@ -57,10 +62,9 @@ function emptyProjectSteps(projectOn: ProjectOn, tarball: string, root: string):
       for (const file of PROGRAMS) await project.run(['node', file])
     },
   })
-  // This version of the package crashes Node.js 20 with a segmentation fault as soon as it is loaded.
-  const overrides = { 'fs-native-extensions': '1.6.0' }
+  const overrides = { [`@koromix/koffi-linux-${process.arch}`]: '3.5.1' }
   const repository = join(root, 'repository.git')
-  const fromGit = withPrograms('the git URL', 'Node.js 20', `git+file://${repository}`)
+  const fromGit = withPrograms('the git URL', 'the oldest Node.js', `git+file://${repository}`)
   const cloneAndInstall = async () => {
     // npm clones a repository three times, so give it one without the history.
     await runOrThrow('git', ['clone', '--bare', '--depth=1', `file://${resolve('.')}`, repository])
@@ -69,13 +73,37 @@ function emptyProjectSteps(projectOn: ProjectOn, tarball: string, root: string):
   return [
     { ...fromGit, run: cloneAndInstall },
     ...(Object.keys(nodes) as NodeName[]).map(node => withPrograms(`the tarball on ${node}`, node, tarball)),
-    withPrograms('a newer native package on Node.js 20', 'Node.js 20', tarball, { overrides }),
+    withPrograms('an untested version of a native package', 'the oldest Node.js', tarball, { overrides }),
   ]
+}
+
+function refusalStep(projectOn: ProjectOn, tarball: string): Step {
+  const refusalOf = (version: string) => `${explainOldNode(version)}\n`
+  return {
+    name: 'the refusal of an older Node.js',
+    async run() {
+      const project = projectOn('the latest Node.js', 'refusal')
+      await installInto(project, [tarball])
+      const runOn = async (version: string, ...args: string[]) =>
+        run(await nodeOfVersion(version), args, { cwd: project.folder })
+
+      for (const version of versions.refusedNodes) {
+        const { code, stdout, stderr } = await runOn(version, 'node_modules/.bin/ottla', 'start')
+        assert.deepEqual({ code, stdout, stderr }, { code: 2, stdout: '', stderr: refusalOf(version) })
+      }
+
+      const previous = versions.refusedNodes.at(-1)!
+      for (const load of ["await import('ottla')", "require('ottla')"]) {
+        const script = `(async () => ${load})().catch(error => console.log(error.message))`
+        assert.equal((await runOn(previous, '-e', script)).stdout, refusalOf(previous), load)
+      }
+    },
+  }
 }
 
 /** Returns the steps that try the package with other tools. They share one project, which the first step installs. */
 function toolSteps(projectOn: ProjectOn, tarball: string, toolsFolder: string): Step[] {
-  const shared = projectOn('Node.js 20', 'projects')
+  const shared = projectOn('the oldest Node.js', 'projects')
   const path = (name: string) => join(shared.folder, name)
   const install = async () => {
     symlinkSync(join(toolsFolder, 'node_modules'), path('../node_modules'))

@@ -59,8 +59,6 @@ export async function installInto(project: Project, args: readonly string[], man
 
 /** Packs the checkout, and returns the tarball as an argument for `npm install`. It is cached until a file changes. */
 export async function packedPackage(): Promise<string> {
-  // Older versions of npm run the build despite --ignore-scripts. Run npm on this process's Node.js version, for which
-  // the existing build is already up to date.
   const pack = (folder: string) => npm(projectIn('.'), ['pack', '--ignore-scripts', '--pack-destination', folder])
   const folder = await installed('tarball', hashPackedFiles(), pack)
   utimesSync(folder, new Date(), new Date())

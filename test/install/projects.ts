@@ -1,18 +1,9 @@
-/**
- * The Node.js versions on which the tarball is installed: the first supported and a recent release of each major
- * version, because newer native packages can crash old releases. 20.19 also crashes on the bytecode of 20.20, although
- * both have the same V8 version.
- */
+import { versions } from '../compat/versions.js'
+
+/** The Node.js versions on which the tarball is installed. A newer native package can crash the oldest one. */
 export const nodes = {
-  'Node.js 20.19': '20.19.0',
-  'Node.js 20': '20.20.2',
-  'Node.js 22.2': '22.2.0',
-  'Node.js 22.11': '22.11.0',
-  'Node.js 22': '22.23.3',
-  'Node.js 24.0': '24.0.0',
-  'Node.js 24': '24.21.0',
-  'Node.js 26.0': '26.0.0',
-  'Node.js 26': '26.15.1',
+  'the oldest Node.js': versions.oldestNode,
+  'the latest Node.js': versions.node,
 } as const
 export type NodeName = keyof typeof nodes
 
@@ -20,7 +11,7 @@ export type NodeName = keyof typeof nodes
 export const tools = {
   '@jest/globals': '30.5.2',
   '@types/jest': '30.0.0',
-  '@types/node': '22.20.8',
+  '@types/node': '26.6.13',
   jest: '30.5.2',
   mocha: '12.0.3',
   'ts-jest': '29.4.15',
@@ -54,7 +45,7 @@ function vitest(pool: string): Project {
     '--maxWorkers=4',
     `--testTimeout=${TEST_MS_MAX}`,
   ]
-  return { name: `Vitest, ${pool}`, node: 'Node.js 24', commands: [command] }
+  return { name: `Vitest, ${pool}`, node: 'the latest Node.js', commands: [command] }
 }
 
 function jest(name: string, config: object, nodeOptions: readonly string[] = []): Project {
@@ -65,7 +56,7 @@ function jest(name: string, config: object, nodeOptions: readonly string[] = [])
     '--config',
     JSON.stringify({ ...config, testTimeout: TEST_MS_MAX }),
   ]
-  return { name: `Jest, ${name}`, node: 'Node.js 22', commands: [command] }
+  return { name: `Jest, ${name}`, node: 'the latest Node.js', commands: [command] }
 }
 
 const strict = { strict: true, skipLibCheck: false, target: 'es2022', lib: ['es2022'] }
@@ -78,7 +69,7 @@ function typescript(moduleResolution: string, module: string, extension: 'ts' | 
   const configWithoutNode = `typescript/${moduleResolution}-without-node.json`
   return {
     name: `TypeScript, moduleResolution ${moduleResolution}`,
-    node: 'Node.js 20',
+    node: 'the oldest Node.js',
     files: {
       [config]: {
         compilerOptions: { ...options, types: ['node'], outDir: moduleResolution },
@@ -110,12 +101,12 @@ export const projects: readonly Project[] = [
   vitest('vmThreads'),
   {
     name: 'Mocha',
-    node: 'Node.js 20',
+    node: 'the oldest Node.js',
     commands: [[bin('mocha'), '--timeout', String(TEST_MS_MAX), 'mocha/*.spec.cjs']],
   },
   {
     name: 'node:test',
-    node: 'Node.js 20',
+    node: 'the oldest Node.js',
     commands: [['node', '--test', 'node-test/broker.spec.mjs', 'node-test/forgotten.spec.mjs']],
   },
 ]

@@ -142,7 +142,7 @@ function compile(path: string, text: string, edits: readonly Edit[]): string {
     edited += text.slice(at, start) + replacement
     at = end
   }
-  const options = { target: 'es2022', tsconfig: false, typescript: { onlyRemoveTypeImports: true } }
+  const options = { target: 'es2025', tsconfig: false, typescript: { onlyRemoveTypeImports: true } }
   const { code, errors } = transformSync(path, edited + text.slice(at), options)
   if (errors.length > 0) throw new Error(`${path} does not compile after a change: ${errors[0]!.message}`)
   return code

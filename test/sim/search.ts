@@ -88,15 +88,11 @@ export function runSimulator<Declared extends Flags, Run extends { readonly seed
 }
 
 /**
- * A run calls thousands of functions often enough for V8 to optimize them, which pays only in a long search. So we tell
- * Node.js 20 to optimize only the hottest functions, and Node.js 24 to use only its quick compiler in a short search.
- * Runs also allocate many buffers, and by default each 64 MiB of them start a full garbage collection.
+ * A run calls thousands of functions often enough for V8 to optimize them, which pays only in a long search. So a short
+ * search uses only the quick compiler.
  */
 function tuneV8(isLong: boolean): void {
-  const v8Major = Number.parseInt(process.versions.v8, 10)
-  if (v8Major === 11) setFlagsFromString('--interrupt-budget=400000')
-  if (v8Major === 13) setFlagsFromString('--external-memory-accounted-in-global-limit')
-  if (v8Major >= 13 && !isLong) setFlagsFromString('--no-turbofan')
+  if (!isLong) setFlagsFromString('--no-turbofan')
 }
 
 function chooseMutants({ mutants }: { readonly mutants: readonly SimMutant[] }, flags: SearchFlags): Trial[] {

@@ -17,7 +17,7 @@ export interface Holdings {
   readonly cpuMs: number
 }
 
-// Node.js 26 has slabs of 64 KiB. A few of those are more than the variation that the suite allows.
+// Node.js has slabs of 64 KiB. A few of those are more than the variation that the suite allows.
 Buffer.poolSize = 8192
 
 process.on('message', (message: Question | object) => {

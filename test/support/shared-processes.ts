@@ -42,13 +42,11 @@ export function scriptsOf(paths: readonly string[], cores: number): string[] {
 }
 
 /**
- * Returns whether `runInTurn` can run this test source on the current Node.js. It relies on when node:test runs its
- * hooks, which differs between releases.
+ * Returns whether `runInTurn` can run this test source. It relies on when node:test runs hooks, which a top-level
+ * `await` changes.
  */
-export function canRunInTurn(text: string): boolean {
-  const [major = 0, minor = 0] = process.versions.node.split('.').map(Number)
-  if (major > 24) return !/^(await|(const|let) .*\bawait) /m.test(text)
-  return major === 24 || (major === 22 && minor >= 23) || major === 20
+function canRunInTurn(text: string): boolean {
+  return !/^(await|(const|let) .*\bawait) /m.test(text)
 }
 
 function writeScript(kind: string, members: readonly string[]): string {

@@ -1,6 +1,6 @@
 import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { loadZlib } from '../zlib.js'
-import { enableKeptDecoders, hasKeptDecoder, inflateKept, type RuntimeVersions } from './kept-decoders.js'
+import { enableKeptDecoders, hasKeptDecoders, inflateKept, type RuntimeVersions } from './kept-decoders.js'
 import { LZ4_LEVEL_FAST, lz4Deflate, lz4DeflatedBytesMax, lz4Inflate } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
 import { isScratch, SCRATCH_BYTES_MAX, takeScratch } from './scratch.js'
@@ -38,7 +38,7 @@ export function compressionCodeOf(type: CompressionType): number {
   return compressionTypes.indexOf(type)
 }
 
-/** Whether `compress` and `decompress` can be called for this type now. Only zstd has to be loaded before. */
+/** Whether `compress` and `decompress` can be called for this type now. */
 export function isCompressionLoaded(type: CompressionType): boolean {
   return type !== 'zstd' || isZstdLoaded()
 }
@@ -57,7 +57,7 @@ export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array, v
   enableKeptDecoders(versions)
 }
 
-/** Loads a codec. Safe to call repeatedly. If its package is missing, rejects with an error that names it. */
+/** Loads a codec. Safe to call repeatedly. */
 export function loadCompression(type: CompressionType): Promise<void> {
   return type === 'zstd' ? loadZstd() : Promise.resolve()
 }
@@ -66,7 +66,7 @@ function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
   // The last four bytes give the decompressed size. It is only a hint, because the client controls it.
   const hint =
     source.length < 18 ? 0 : new DataView(source.buffer, source.byteOffset + source.length - 4).getUint32(0, true)
-  if (hint > 0 && hint <= bytesMax && hint < SCRATCH_BYTES_MAX && hasKeptDecoder('gzip')) {
+  if (hint > 0 && hint <= bytesMax && hint < SCRATCH_BYTES_MAX && hasKeptDecoders()) {
     const target = takeScratch(hint + 1)
     const length = inflateKept('gzip', source, target, hint + 1)
     if (length >= 0) return target.subarray(0, length)
@@ -134,8 +134,7 @@ export function decompressTransient(
 
 /**
  * Decompresses the records of a batch or wrapper message. Allocates at most `bytesMax`, and the working memory of the
- * compression type. Throws CORRUPT_MESSAGE for invalid data, MESSAGE_TOO_LARGE if the result exceeds `bytesMax`, and
- * UNSUPPORTED_COMPRESSION_TYPE if the type is not loaded.
+ * compression type. Throws CORRUPT_MESSAGE for invalid data, and MESSAGE_TOO_LARGE if the result exceeds `bytesMax`.
  */
 export function decompress(
   type: CompressionType,

@@ -8,7 +8,7 @@ import { loadZlib, type ZlibStream } from '../zlib.js'
  * The module is enabled only on tested major versions of Node.js, and never on Bun or Deno. Deno, for example, does
  * not destroy a stream at once after an error.
  */
-const testedMajorVersions = [20, 22, 24, 26]
+const testedMajorVersions = [26]
 
 type KeptType = 'gzip' | 'zstd'
 
@@ -30,14 +30,14 @@ export function enableKeptDecoders({ node = '', bun, deno }: RuntimeVersions): v
   isEnabled = isNode && testedMajorVersions.includes(Number.parseInt(node, 10))
 }
 
-/** Whether zstd can work in pieces with the handles of node:zlib's streams. Node.js has them since 22.15. */
+/** Whether zstd can work in pieces with the handles of node:zlib's streams. Only those of Node.js can. */
 export function hasZstdStreams(): boolean {
-  return isNode && findCreator('zstd') !== undefined
+  return isNode
 }
 
-/** Whether `inflateKept` may be called for this type. */
-export function hasKeptDecoder(type: KeptType): boolean {
-  return isEnabled && findCreator(type) !== undefined
+/** Whether `inflateKept` may be called. */
+export function hasKeptDecoders(): boolean {
+  return isEnabled
 }
 
 /**

@@ -2,18 +2,14 @@ import { createRequire } from 'node:module'
 import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { startModule } from '../wasm.js'
 import { loadZlib } from '../zlib.js'
-import { hasKeptDecoder, inflateKept } from './kept-decoders.js'
+import { hasKeptDecoders, inflateKept } from './kept-decoders.js'
 import { isScratch, takeScratch } from './scratch.js'
-import { portableZstdPieces } from './zstd-portable.js'
 
 /*
- * Zstandard with node:zlib if Node.js has it (22.15 and later), or with @bokuweb/zstd-wasm. Decompression uses the
- * first of these that is available: a reused native decoder (kept-decoders.ts), the package, and `zstdDecompressSync`.
+ * Zstandard. Compression uses node:zlib. Decompression uses the first of these that is available: a reused native
+ * decoder (kept-decoders.ts), the package @bokuweb/zstd-wasm, and `zstdDecompressSync`.
  * If the reused decoder rejects a frame, the next decoder retries it and reports the error. The package rejects some
  * corrupt Huffman-coded literals that native decoders, including Kafka's, accept.
- *
- * Node.js 20 has none of them if it cannot start WebAssembly, as under `ulimit -v`. Then the slower zstd-portable.ts
- * reads the frames, and new frames store their content without compression.
  *
  * All decoders trust the sizes in the data, and some versions of node:zlib stop after the first frame. So this module
  * first reads the block sizes, which gives the end and the largest possible result of each frame.
@@ -37,13 +33,6 @@ export const ZSTD_LEVEL_DEFAULT = 3
 
 interface WasmZstd {
   init(): Promise<void>
-  compress(source: Uint8Array, level: number): Uint8Array
-}
-
-interface ZlibWithZstd {
-  zstdCompressSync?(source: Uint8Array, options: { params: Record<number, number> }): Uint8Array
-  zstdDecompressSync?(source: Uint8Array, options: { maxOutputLength: number }): Uint8Array
-  readonly constants: { readonly ZSTD_c_compressionLevel?: number }
 }
 
 /** The package's internal module. It can be started synchronously, and exposes the functions of the C library. */
@@ -64,7 +53,6 @@ interface WasmPackage {
   readonly module: WasmZstdModule
 }
 
-const builtIn = () => loadZlib() as unknown as ZlibWithZstd
 let wasm: WasmPackage | null = null
 /** True if the package is installed, but the engine could not start it. */
 let isWasmRefused = false
@@ -72,21 +60,21 @@ let loading: Promise<void> | null = null
 let readFile: ((path: string) => Uint8Array) | null = null
 
 /**
- * Enables lazy loading of zstd on first use, to save memory. `read` is used to read the WebAssembly file. Without lazy
- * loading, callers must call `loadZstd` before using zstd.
+ * Enables lazy loading of the package on first use, to save memory. `read` is used to read the WebAssembly file. Without
+ * lazy loading, the package is used only after `loadZstd`.
  */
 export function loadZstdWhenNeeded(read: (path: string) => Uint8Array): void {
   readFile = read
 }
 
-/** Whether zstd can be used now. Loads it if that is possible without waiting. */
+/** Whether a decoder for zstd is there. Loads the package if that is possible without waiting. */
 export function isZstdLoaded(): boolean {
-  return wasm !== null || loadAtOnce() || isWasmRefused || builtIn().zstdDecompressSync !== undefined
+  return wasm !== null || loadAtOnce() || 'zstdDecompressSync' in loadZlib()
 }
 
 /** Whether zstd is loaded or can be loaded synchronously. Does not load it. */
 export function isZstdAtHand(): boolean {
-  return wasm !== null || readFile !== null || isWasmRefused || builtIn().zstdDecompressSync !== undefined
+  return wasm !== null || readFile !== null || 'zstdDecompressSync' in loadZlib()
 }
 
 /** The path of a file next to the main file of the package. */
@@ -127,7 +115,7 @@ function loadAtOnce(): boolean {
     const found = withOwnModules(require, siblingOf(require, ''), () => requirePackage(require))
     start(found, read(siblingOf(require, 'zstd.wasm')))
   } catch {
-    // Ignore a missing or incompatible package here. The first use of zstd reports it.
+    // node:zlib decompresses if the package is missing or incompatible.
   }
   return wasm !== null
 }
@@ -153,9 +141,8 @@ async function load(): Promise<void> {
   let found: WasmPackage
   try {
     found = requirePackage(createRequire(import.meta.url))
-  } catch (cause) {
-    if (builtIn().zstdDecompressSync !== undefined) return
-    throw new Error(missingZstd, { cause })
+  } catch {
+    return // node:zlib decompresses without the package.
   }
   // The package reads its WebAssembly file, and passes the bytes to `module.init`.
   const { api, module } = found
@@ -167,7 +154,7 @@ async function load(): Promise<void> {
   start(found, bytes)
 }
 
-/** Loads zstd. Safe to call repeatedly. If its package is missing, rejects with an error that names it. */
+/** Loads the package, if it is installed. Safe to call repeatedly. */
 export function loadZstd(): Promise<void> {
   loading ??= load().catch(error => {
     loading = null
@@ -175,8 +162,6 @@ export function loadZstd(): Promise<void> {
   })
   return loading
 }
-
-const missingZstd = `zstd needs the package ${zstdPackage} (npm install ${zstdPackage}) or Node 22.15 and later`
 
 interface Frame {
   readonly start: number
@@ -270,7 +255,7 @@ function withWindow(bytes: Uint8Array, windowBytes: number): Uint8Array {
  * size, it returns null instead.
  */
 function inflateWithKeptDecoder(bytes: Uint8Array, { bound, windowBytes }: Frame): Uint8Array | null {
-  if (!hasKeptDecoder('zstd')) return null
+  if (!hasKeptDecoders()) return null
   if (windowBytes !== null && Math.max(windowBytes, bound) > KEPT_WINDOW_BYTES_MAX) return null
   if (windowBytes !== null && bound > windowBytes) {
     if (windowBytes < BLOCK_BYTES_MAX) return null
@@ -298,22 +283,6 @@ function inflateWithPackage(module: WasmZstdModule, bytes: Uint8Array, room: num
   }
 }
 
-/** Decompresses without native code and WebAssembly. */
-function inflateSlowly(bytes: Uint8Array, { bound, isSizeKnown }: Frame, room: number): Uint8Array {
-  // The decoder allocates the whole window, for which a frame may declare gigabytes.
-  const isSingleSegment = (bytes[WINDOW_CODE_AT - 1]! & SINGLE_SEGMENT) !== 0
-  const frame = isSingleSegment ? bytes : withWindow(bytes, Math.max(room, BLOCK_BYTES_MAX))
-  const pieces: Buffer[] = []
-  let length = 0
-  for (const piece of portableZstdPieces(frame)) {
-    length += piece.length
-    if (length > room) throw new Error('a frame inflates to more than it announces')
-    pieces.push(Buffer.from(piece))
-  }
-  if (isSizeKnown && length !== bound) throw new Error('a frame inflates to less than it announces')
-  return Buffer.concat(pieces, length)
-}
-
 /** Decompresses one frame. The result may be in the scratch memory. */
 function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: number): Uint8Array {
   if (frame.isSizeKnown && frame.bound > room) throw tooLarge('zstd', bytesMax)
@@ -323,7 +292,7 @@ function inflateFrame(source: Uint8Array, frame: Frame, room: number, bytesMax: 
   const target = Math.max(Math.min(frame.bound, room), 1)
   try {
     if (wasm !== null || loadAtOnce()) return inflateWithPackage(wasm!.module, bytes, target)
-    return builtIn().zstdDecompressSync?.(bytes, { maxOutputLength: target }) ?? inflateSlowly(bytes, frame, target)
+    return loadZlib().zstdDecompressSync(bytes, { maxOutputLength: target })
   } catch (error) {
     if (frame.bound > room) throw tooLarge('zstd', bytesMax)
     throw corrupt('zstd', error instanceof Error ? error.message : String(error))
@@ -356,8 +325,6 @@ export function zstdInflatedBytesMax(source: Uint8Array): number {
  * MESSAGE_TOO_LARGE above `bytesMax`.
  */
 export function zstdInflate(source: Uint8Array, bytesMax: number): Uint8Array {
-  if (!hasKeptDecoder('zstd') && !isZstdLoaded())
-    throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
   const parts: Uint8Array[] = []
   let length = 0
   for (const frame of zstdFrames(source)) {
@@ -372,26 +339,6 @@ export function zstdInflate(source: Uint8Array, bytesMax: number): Uint8Array {
 
 /** Compresses `source` into one frame. `level` is from -131072 (fastest) to 22 (smallest). */
 export function zstdDeflate(source: Uint8Array, level: number): Uint8Array {
-  if (!isZstdLoaded()) throw new InvalidRecordError('UNSUPPORTED_COMPRESSION_TYPE', missingZstd)
-  const zlib = builtIn()
-  const parameter = zlib.constants.ZSTD_c_compressionLevel
-  if (zlib.zstdCompressSync !== undefined && parameter !== undefined) {
-    return zlib.zstdCompressSync(source, { params: { [parameter]: level } })
-  }
-  return wasm?.api.compress(source, level) ?? storeInFrame(source)
-}
-
-/** Builds a frame of raw blocks, which every decoder reads. */
-function storeInFrame(source: Uint8Array): Uint8Array {
-  const header = Buffer.alloc(WINDOW_CODE_AT + 1)
-  header.writeUInt32LE(FRAME_MAGIC)
-  const parts = [withWindow(header, BLOCK_BYTES_MAX)]
-  for (let at = 0, isLast = false; !isLast; at += BLOCK_BYTES_MAX) {
-    const block = source.subarray(at, at + BLOCK_BYTES_MAX)
-    isLast = at + block.length === source.length
-    const blockHeader = Buffer.alloc(3)
-    blockHeader.writeUIntLE((block.length << 3) | Number(isLast), 0, 3)
-    parts.push(blockHeader, block)
-  }
-  return Buffer.concat(parts)
+  const zlib = loadZlib()
+  return zlib.zstdCompressSync(source, { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } })
 }

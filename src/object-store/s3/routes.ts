@@ -34,7 +34,7 @@ export class Routes {
   readonly #trust: Trust
 
   constructor(unusedMs: Millis, trust: Trust) {
-    this.#options = { keepAlive: true, noDelay: true, timeout: unusedMs, ...trust }
+    this.#options = { keepAlive: true, timeout: unusedMs, ...trust }
     this.#plain = new http.Agent(this.#options)
     this.#secure = new https.Agent(this.#options)
     this.#trust = trust

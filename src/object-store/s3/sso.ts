@@ -2,7 +2,6 @@
  * Exchanges the token of `aws sso login` for credentials, with AWS's SDK. The SDK is large, so this module is loaded
  * on demand. It reads `process.env` and AWS's files by itself, and renews the token in `~/.aws/sso/cache`.
  */
-import { state } from '@aws-sdk/core/client'
 import { fromSSO } from '@aws-sdk/credential-provider-sso'
 import { printable } from '../../runtime/text.js'
 import type { HttpClient } from './http-client.js'
@@ -18,8 +17,6 @@ interface SdkRequest {
 }
 
 export async function loadSsoCredentials(profile: string, client: Pick<HttpClient, 'send'>) {
-  // The SDK would warn that its later versions need Node.js 22, which does not concern the bundled one.
-  state.warningEmitted = true
   /** The last request's failure. The SDK drops or rewords it, and we must know whether to try again. */
   let failure: S3Error | undefined
 

@@ -1,6 +1,6 @@
 /**
  * Finds the limits that Linux control groups put on this process. Node.js reads only the process's own cgroup, but the
- * limits of all its parents apply too, such as those of a systemd slice. Node.js 20 reads no CPU limit at all.
+ * limits of all its parents apply too, such as those of a systemd slice.
  */
 
 import { readFileSync } from 'node:fs'

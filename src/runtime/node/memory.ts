@@ -57,7 +57,7 @@ function chosenOldSpace(): number {
 /**
  * Returns how many bytes of long-lived objects fit into the heap. V8 aborts when its old generation is full, but it
  * reports only the sum of both generations. Without flags, the young generation is less than a tenth of that sum. It
- * does not shrink with `--max-old-space-size`, though, and takes up to 192 MiB on Node.js 24.
+ * does not shrink with `--max-old-space-size`, though.
  */
 export function heapLimit(): number {
   const both = getHeapStatistics().heap_size_limit

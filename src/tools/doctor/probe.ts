@@ -55,7 +55,7 @@ async function ask(socket: net.Socket, { stepMs }: Visit): Promise<Reply> {
   const header = { version: 1, correlationId: CORRELATION_ID, clientId: CLIENT_ID }
   const replied = new Promise<Reply>(resolve => {
     let received = Buffer.alloc(0)
-    socket.on('data', bytes => {
+    socket.on('data', (bytes: Buffer) => {
       received = Buffer.concat([received, bytes])
       const reply = parseReply(received)
       if (reply !== null) resolve(reply)

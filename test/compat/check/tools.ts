@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { classpathFlags, kafkaJars } from '../broker.js'
-import { goCommand, installed, newNode, npmPackages, pythonPackages } from '../cache.js'
+import { goCommand, installed, npmPackages, pythonPackages } from '../cache.js'
 import { installPostgres } from '../connect/postgres.js'
 import { compileJava } from '../java.js'
 import { mavenJar } from '../mixed/programs.js'
@@ -30,7 +30,7 @@ export async function installTools(names: readonly string[]): Promise<Tools> {
   const forNode = { kafkajs, '@platformatic/kafka': platformatic, '@kafkats/client': kafkats, pg }
   await installPostgres()
   return {
-    node: await newNode(),
+    node: process.execPath,
     python: await pythonWithClients(),
     packages: await npmPackages('check', forNode),
     go: names.some(name => name.includes('.go ')) ? await buildGo() : undefined,

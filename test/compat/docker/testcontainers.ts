@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory } from '../broker.js'
-import { installed, javaPackages, newNode, npmPackages } from '../cache.js'
+import { installed, javaPackages, npmPackages } from '../cache.js'
 import { copyClient } from '../suites/kafkajs.js'
 import { versions } from '../versions.js'
 import type { Docker } from './daemon.js'
@@ -37,7 +37,6 @@ async function javaJars(): Promise<string> {
 }
 
 export async function installTestcontainers(): Promise<void> {
-  await newNode()
   await nodePackages()
   await javaJars()
 }
@@ -55,7 +54,7 @@ export async function testcontainersChecks(context: SuiteContext, docker: Docker
     const cwd = await nodePackages()
     copyClient('testcontainers', cwd)
     const args = ['main.mjs', TAG_FOR_NODE]
-    const { stdout } = await runOrThrow(await newNode(), args, { cwd, env, timeoutMs: START_TIMEOUT_MS })
+    const { stdout } = await runOrThrow(process.execPath, args, { cwd, env, timeoutMs: START_TIMEOUT_MS })
     assert.match(stdout, /^read hello$/m)
   })
 }

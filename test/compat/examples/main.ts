@@ -6,7 +6,6 @@ import { toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectIn } from '../../install/package.js'
 import { visibleNames } from '../../support/system/visible-names.js'
-import { newNode } from '../cache.js'
 import { installPackage, PACKAGES } from '../manual/project.js'
 import { followPage } from '../tutorials/follow.js'
 import { buildWheel, createEnvironment } from '../wheel/environment.js'
@@ -22,7 +21,7 @@ export const suite = defineSuite({
   },
   async run(context, { flags, operands }) {
     const names = operands.length > 0 ? operands : visibleNames('examples').filter(name => name !== 'README.md')
-    const node = await newNode()
+    const node = process.execPath
     const root = temporaryFolder(context, 'examples')
     await (flags.install ? buildWheel('dist') : installPackage(root))
     for (const name of names) {

@@ -3,7 +3,6 @@ import { cpSync, existsSync, mkdirSync, readFileSync, renameSync } from 'node:fs
 import { dirname, join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { projectDirectory } from '../broker.js'
-import { newNode } from '../cache.js'
 
 /** The settings of an image, with the names of the OCI image specification. */
 export type ImageConfig = Record<string, unknown>
@@ -29,7 +28,7 @@ export async function assembleImage(root: string, base?: string, project = proje
   const assemble = instructions[finalStage - 1] ?? ''
   assert.match(assemble, /^RUN .*add-programs \/image/, 'the build stage of the Dockerfile must end with /image')
   const stage = join(root, '..', 'build')
-  const node = await newNode()
+  const node = process.execPath
   copyBuild(project, stage)
   const options = { cwd: stage, env: { PATH: `${dirname(node)}:${process.env.PATH}`, IMAGE: root } }
   // The code cache is only valid for the version of Node.js that made it.

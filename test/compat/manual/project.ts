@@ -17,7 +17,7 @@ export const PACKAGES: Readonly<Record<string, string>> = {
   kafkajs: versions.kafkajs,
   'reflect-metadata': '0.2.2',
   rxjs: '7.8.2',
-  // The examples use `await using`.
+  // This package has the headers with which Confluent's client is compiled.
   [`node-${process.platform}-${process.arch}`]: versions.node,
 }
 

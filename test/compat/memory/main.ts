@@ -8,9 +8,7 @@ import { runOrThrow } from '../../harness/process.js'
 import { defineSuite } from '../../harness/suite.js'
 import { createLedTopic } from '../../support/plain-requests.js'
 import { type SpawnOptions, spawnBroker } from '../../support/spawned-broker.js'
-import { nodeOfVersion } from '../cache.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
-import { versions } from '../versions.js'
 import { commitOffsets, expectOffsets, fillWithOffsets, startSteadyClient } from './clients.js'
 import { compactLargeBatches } from './compaction.js'
 import { createMemoryGroup, type MemoryGroup } from './memory-group.js'
@@ -80,24 +78,19 @@ Then fills the heap of another node with offsets. Needs root.`,
     await measure('compaction of batches that inflate to 200 MB', () => compactLargeBatches(broker.port))
     await broker.end()
 
-    await step(
-      context,
-      "a small heap on the image's Node.js refuses offsets, and loads the accepted ones",
-      async () => {
-        const options = {
-          ...SMALL_HEAP,
-          nodeBinary: await nodeOfVersion(versions.node),
-          data: temporaryFolder(context, 'heap'),
-        }
-        const full = await start(options)
-        await createLedTopic(`localhost:${full.port}`, 'read', PARTITIONS_OF_GROUP)
-        const isFull = () => full.output.includes('have reached their memory limit')
-        const groups = await fillWithOffsets(full.port, 'read', PARTITIONS_OF_GROUP, isFull)
-        await full.end()
-        await expectOffsets((await start(options)).port, 'read', groups, PARTITIONS_OF_GROUP)
-        return `${groups * PARTITIONS_OF_GROUP} offsets`
-      },
-    )
+    await step(context, 'a small heap refuses offsets, and loads the accepted ones', async () => {
+      const options = {
+        ...SMALL_HEAP,
+        data: temporaryFolder(context, 'heap'),
+      }
+      const full = await start(options)
+      await createLedTopic(`localhost:${full.port}`, 'read', PARTITIONS_OF_GROUP)
+      const isFull = () => full.output.includes('have reached their memory limit')
+      const groups = await fillWithOffsets(full.port, 'read', PARTITIONS_OF_GROUP, isFull)
+      await full.end()
+      await expectOffsets((await start(options)).port, 'read', groups, PARTITIONS_OF_GROUP)
+      return `${groups * PARTITIONS_OF_GROUP} offsets`
+    })
   },
 })
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { copyFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { describeEnd, run, runOrThrow } from '../../harness/process.js'
-import { newNode, npmPackages } from '../cache.js'
+import { npmPackages } from '../cache.js'
 import { bunProgram } from './bun.js'
 import type { ProjectCheck, Runtime } from './runtime.js'
 
@@ -32,7 +32,7 @@ export const bundlers: Runtime = {
       BUNDLERS: await npmPackages('bundlers', PACKAGES),
       BUN: await bunProgram(),
     }
-    const node = await newNode()
+    const node = process.execPath
     return { checks: BUNDLES.map(name => bundleCheck(name, node, tools)) }
   },
 }

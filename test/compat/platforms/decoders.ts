@@ -11,18 +11,16 @@ const TESTS = [
   ['--test-name-pattern=gzip', `${FOLDER}/pieces.test.js`],
 ]
 
-function checkOf(version: string): ProjectCheck {
-  return {
-    name: `Node.js ${version}`,
-    run: async ({ timeoutMs }) => {
-      const program = await nodeOfVersion(version)
-      for (const words of TESTS) await runOrThrow(program, ['--expose-gc', ...words], { timeoutMs })
-    },
-  }
+const check: ProjectCheck = {
+  name: `Node.js ${versions.oldestNode}`,
+  run: async ({ timeoutMs }) => {
+    const program = await nodeOfVersion(versions.oldestNode)
+    for (const words of TESTS) await runOrThrow(program, ['--expose-gc', ...words], { timeoutMs })
+  },
 }
 
-/** The tests of decompression on the later versions of Node.js whose native decoders Ottla keeps (kept-decoders.ts). */
+/** The kept decoders use internals of node:zlib (kept-decoders.ts), which may differ between minor versions. */
 export const decoders: Runtime = {
-  about: 'decompression on later versions of Node.js',
-  install: async () => ({ checks: versions.nodesWithZstd.map(checkOf) }),
+  about: 'decompression on the oldest supported Node.js',
+  install: async () => ({ checks: [check] }),
 }

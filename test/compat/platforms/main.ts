@@ -16,12 +16,11 @@ import { bundlers } from './bundlers.js'
 import { decoders } from './decoders.js'
 import { deno } from './deno.js'
 import { fuse } from './fuse.js'
-import { limits } from './limits.js'
 import { node } from './node.js'
 import type { InstalledRuntime, ProjectCheck, Runtime } from './runtime.js'
 import { windows } from './windows.js'
 
-const RUNTIMES: Readonly<Record<string, Runtime>> = { node, bun, deno, windows, bundlers, decoders, limits, fuse }
+const RUNTIMES: Readonly<Record<string, Runtime>> = { node, bun, deno, windows, bundlers, decoders, fuse }
 
 /** The files that are copied into each project. */
 const TEMPLATES = join(compatDirectory, 'platforms', 'project')

@@ -11,7 +11,7 @@ import { startBroker } from '#src/index.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { commandsFor } from '../../src/cli/admin/run.js'
 import { compatDirectory } from '../broker.js'
-import { newNode, npmPackages, pythonPackages } from '../cache.js'
+import { npmPackages, pythonPackages } from '../cache.js'
 import { compileJava } from '../java.js'
 import { type ClientProgram, runClientProgram } from '../suite.js'
 import { copyClient } from '../suites/kafkajs.js'
@@ -45,7 +45,7 @@ export async function installClients(classpath: string | undefined): Promise<Cli
     pythonPackages('serializers', { 'confluent-kafka[avro,json,protobuf]': versions.confluentKafka }),
   ])
   copyClient('serializers', cwd)
-  const node = { command: await newNode(), args: ['main.mjs'], cwd, timeoutMs }
+  const node = { command: process.execPath, args: ['main.mjs'], cwd, timeoutMs }
   const script = join(compatDirectory, 'clients', 'confluent', 'serializers.py')
   const clients = { kafkajs: node, confluentinc: node, python: { command: python, args: ['-B', script], timeoutMs } }
   if (classpath === undefined) return clients

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory } from '../broker.js'
-import { newNode } from '../cache.js'
 import { confluentPython } from '../suites/confluent.js'
 import { franzGoProgram } from '../suites/franz-go.js'
 import { copyClient, kafkajsPackages } from '../suites/kafkajs.js'
@@ -50,7 +49,7 @@ export async function installLibraries(): Promise<Client[]> {
   })
   return [
     library('kafkajs', process.execPath, join(kafkajs, 'round-trip.mjs')),
-    library('@platformatic/kafka', await newNode(), join(platformatic, 'round-trip.mjs')),
+    library('@platformatic/kafka', process.execPath, join(platformatic, 'round-trip.mjs')),
     library(
       'librdkafka',
       await confluentPython(),

@@ -19,7 +19,6 @@ import { newTopic } from '../../support/fixtures/new-topics.js'
 import { createTopicAt, untilLed } from '../../support/plain-requests.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory, OVERRIDES, oracleScript } from '../broker.js'
-import { newNode } from '../cache.js'
 import { buildGo, pythonWithClients } from '../check/tools.js'
 import { confluentPython } from './confluent.js'
 import { franzGoProgram } from './franz-go.js'
@@ -59,7 +58,7 @@ const RELATED: Readonly<Record<string, readonly string[]>> = {
 const READERS: Readonly<Record<string, Reader>> = {
   kafkajs: async (...args) => [...(await script('kafkajs', process.execPath, await kafkajsPackages())), ...args],
   platformatic: async (...args) => [
-    ...(await script('platformatic', await newNode(), await platformaticPackages())),
+    ...(await script('platformatic', process.execPath, await platformaticPackages())),
     ...args,
   ],
   confluent: async (...args) => [await confluentPython(), PYTHON_READER, 'confluent', ...args],

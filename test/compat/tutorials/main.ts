@@ -4,7 +4,6 @@ import { check, temporaryFolder } from '../../harness/checks.js'
 import { defineSuite } from '../../harness/suite.js'
 import { projectIn } from '../../install/package.js'
 import { findSection } from '../../support/markdown.js'
-import { newNode } from '../cache.js'
 import { followPage } from './follow.js'
 import { assertPortsAreFree } from './terminal.js'
 
@@ -27,10 +26,10 @@ async function followInNewFolder(path: string, folder: string): Promise<void> {
   const page = readFileSync(path, 'utf8')
   mkdirSync(folder)
   if (path === 'README.md') {
-    // The README's reader has a project. A new Node.js runs the test, because it has more warnings to print.
+    // The README's reader has a project.
     writeFileSync(join(folder, 'package.json'), '{}')
     const sections = ['make-kafka-fail-in-a-test', 'find-the-records-that-your-consumer-loses']
-    await followPage(sections.map(name => findSection(page, name)).join('\n'), projectIn(folder, await newNode()))
+    await followPage(sections.map(name => findSection(page, name)).join('\n'), projectIn(folder))
   } else {
     if (page.includes('localhost:9092')) await assertPortsAreFree(PORTS)
     await followPage(page, projectIn(folder))

@@ -2,8 +2,6 @@
 import { createHash, randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
-import { nodeOfVersion } from '../../compat/cache.js'
-import { versions } from '../../compat/versions.js'
 import { describeFlags, describeList, number, parseFlags, toggle, UsageError } from '../flags.js'
 import { run } from '../process.js'
 import { PARTS } from '../suites.js'
@@ -50,8 +48,7 @@ async function main(): Promise<number> {
   const version = await describeCheckout()
   const timeoutMs = TIMEOUT_MINUTES[form] * 60_000
   print(`${steps.length} commands on ${flags.cores} cores. Their output and logs are in ${folder}`)
-  const simulatorNode = steps.some(step => step.isSimulated) ? await nodeOfVersion(versions.node) : undefined
-  const suites = new Run(steps, { cores: flags.cores, folder, timeoutMs, simulatorNode, journal, version, print })
+  const suites = new Run(steps, { cores: flags.cores, folder, timeoutMs, journal, version, print })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => suites.interrupt())
   return await suites.complete()
 }

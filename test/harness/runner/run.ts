@@ -16,8 +16,6 @@ export interface RunSettings {
   readonly folder: string
   /** A step that takes longer than this counts as hung. */
   readonly timeoutMs: number
-  /** The Node.js binary for simulated steps. Default: that of the runner. */
-  readonly simulatorNode?: string | undefined
   readonly journal: Journal
   /** The version of the checkout. */
   readonly version: string
@@ -69,10 +67,9 @@ export class Run {
   }
 
   #start(step: Step): void {
-    const { folder, timeoutMs, simulatorNode = process.execPath, print } = this.#settings
-    const node = step.isSimulated ? simulatorNode : process.execPath
+    const { folder, timeoutMs, print } = this.#settings
     this.#waiting = this.#waiting.filter(other => other !== step)
-    this.#running.set(step, new RunningStep(step, join(folder, step.name), timeoutMs, node))
+    this.#running.set(step, new RunningStep(step, join(folder, step.name), timeoutMs))
     print(`${this.#clock()} start ${step.name}`)
   }
 

@@ -1,6 +1,6 @@
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { delimiter, join, resolve } from 'node:path'
 import { removeUnlessMounted } from '../folders.js'
 import { Program } from '../program.js'
 import type { Step } from './steps.js'
@@ -30,8 +30,7 @@ export class RunningStep {
   readonly #timesFile: string
   #isLate = false
 
-  /** `node` is the binary that the step's command finds as `node`. */
-  constructor(step: Step, logs: string, timeoutMs: number, node: string) {
+  constructor(step: Step, logs: string, timeoutMs: number) {
     rmSync(logs, { recursive: true, force: true })
     mkdirSync(logs, { recursive: true })
     // Keep the folder's name short, because Unix socket paths have a length limit. Make it writable for everyone,
@@ -39,11 +38,7 @@ export class RunningStep {
     const temporary = realpathSync(mkdtempSync(join(tmpdir(), 'ci-')))
     chmodSync(temporary, 0o1777)
 
-    const PATH = [
-      resolve('node_modules/.bin'),
-      ...(node === process.execPath ? [] : [dirname(node)]),
-      process.env.PATH,
-    ].join(delimiter)
+    const PATH = [resolve('node_modules/.bin'), process.env.PATH].join(delimiter)
     // With the trap, the shell waits for an interrupted suite to clean up.
     const script = `trap : TERM; ${step.shellLine} < /dev/null; status=$?; times > "$0"; exit $status`
     this.#timesFile = join(logs, 'times.txt')

@@ -19,7 +19,6 @@ export interface Step extends Job {
   readonly shellLine: string
   /** The command that a developer types to run this step. */
   readonly command: string
-  readonly isSimulated?: boolean
 }
 
 export interface RunPlan {
@@ -66,7 +65,6 @@ export function stepsOf({ names, isLong, seed, mayPull }: RunPlan): Step[] {
         shellLine: script === 'test' ? command : `${scripts[script ?? 'compat']!.replace(BUILD, '')} ${args}`,
         load,
         hasFixedPorts: traits.hasFixedPorts ?? false,
-        isSimulated: traits.isSimulated ?? false,
         ...(isLong || budget === undefined ? {} : { budget }),
       }
     }),

@@ -34,6 +34,15 @@ test('the doctor refuses with JSON too', () => {
   }
 })
 
+test('surplus arguments are counted but not shown, because they may be the rest of a password', () => {
+  for (const line of ['start --override ssl.key.password=my secret', 'users set alice secret --json']) {
+    const { status, stdout, stderr } = spawnSync(process.execPath, ['dist/bundle/main.cjs', ...line.split(' ')])
+    assert.equal(status, 2, line)
+    assert.match(String(stderr), /too many arguments.* but got \d\.\n/, line)
+    assert.doesNotMatch(`${stdout}${stderr}`, /but got.*secret/, line)
+  }
+})
+
 test('an error follows no result, and is never printed in place of records', async () => {
   const partial = await run('topics create first orders --json')
   assert.deepEqual([partial.status, JSON.parse(partial.stdout).length], [1, 1])

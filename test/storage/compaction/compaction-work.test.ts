@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
 import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
-import { hasZstdStreams } from '#protocol/records/compression/kept-decoders.js'
 import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { type CompactionOptions, compact, UncleanableError } from '#storage/compaction/compaction.js'
 import { planCompaction } from '#storage/compaction/compaction-plan.js'
@@ -18,7 +17,6 @@ import { append, records, rig, startMs } from '../support.js'
 await loadCompression('zstd')
 
 const MIB = 1024 * 1024
-const withoutZstdStreams = !hasZstdStreams() && 'Node.js before 22.15 compresses zstd only at once'
 
 const runJob: RunBatchJob = job => completeJob(job, async (each, isHuge) => jobSteps(each, isHuge).next().value!)
 
@@ -71,7 +69,6 @@ for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
     )
   })
 
-  if (compression === 'zstd' && withoutZstdStreams) continue
   heapTest(`a ${compression} batch that inflates to 40 MB is compacted in little memory`, async () => {
     const log = logWith(repeated(compression, 400, Buffer.alloc(100_000)))
     const before = liveMemory().arrayBuffers
@@ -81,7 +78,7 @@ for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const) {
   })
 }
 
-test('a zstd batch whose records repeat after several MiB does not grow', { skip: withoutZstdStreams }, async () => {
+test('a zstd batch whose records repeat after several MiB does not grow', async () => {
   const log = logWith(repeated('zstd', 4, new SeededRandom(4).bytes(3 * MIB), 9))
   assert.ok(log.size < 4 * MIB)
   await round(log)

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict'
 import { closeSync, openSync, readFileSync } from 'node:fs'
+import { constants } from 'node:os'
 import { test } from 'node:test'
+import { takeFallbackNotes } from '#protocol/records/native-package.js'
 import { callPackageVersions, loadLinuxCalls, requireLinuxCalls } from '#storage/system/node-linux-calls.js'
 
 const manifestPath = new URL('../../../../package.json', import.meta.url)
@@ -18,6 +20,12 @@ test('the package is not loaded on Bun, Deno, other systems, or in a version tha
 test('package.json asks for tested versions', () => {
   const { optionalDependencies: versions } = JSON.parse(readFileSync(manifestPath, 'utf8'))
   for (const arch of ['x64', 'arm64']) assert.ok(callPackageVersions.includes(versions[`@koromix/koffi-linux-${arch}`]))
+})
+
+test('the installed package is loaded, so that sendfile is used', { skip: process.platform !== 'linux' }, () => {
+  const calls = loadLinuxCalls()
+  assert.deepEqual(takeFallbackNotes(), [])
+  assert.equal(calls!.sendFile(-1, -1, 0, 1), -constants.errno.EBADF)
 })
 
 test('a read never writes outside its target, and errors are returned', { skip: process.platform !== 'linux' }, t => {

@@ -3,13 +3,11 @@ import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { type TestContext, test } from 'node:test'
 import { nodeDisk } from '#storage/system/node-disk.js'
-import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 
 const MIB = 1024 * 1024
-const skip = loadLinuxCalls() === null && 'needs the system calls of Linux'
 
 /** Lets Node.js report 100 blocks, 40 of them free, and expects that both ways to read the space use `unitBytes`. */
-async function expectUnit(t: TestContext, path: string, sizes: object, unitBytes: number): Promise<void> {
+async function expectUnit(t: TestContext, sizes: object, unitBytes: number): Promise<void> {
   const stats = { blocks: 100, bavail: 40, ...sizes }
   t.mock.method(fs, 'statfsSync', () => stats)
   t.mock.method(fs, 'statfs', (_: string, done: (error: null, stats: object) => void) => done(null, stats))
@@ -21,17 +19,17 @@ async function expectUnit(t: TestContext, path: string, sizes: object, unitBytes
 
   const expected = { totalBytes: 100 * unitBytes, usableBytes: 40 * unitBytes }
   const disk = nodeDisk()
-  assert.deepEqual(disk.space(path), expected)
+  assert.deepEqual(disk.space('.'), expected)
   const threads = disk.threads?.()
-  if (threads) assert.deepEqual(await threads.space(path), expected)
+  if (threads) assert.deepEqual(await threads.space('.'), expected)
 }
 
 test('blocks are counted in fragments, not in the preferred size of a transfer', t =>
-  expectUnit(t, '.', { bsize: MIB, frsize: 512 }, 512))
+  expectUnit(t, { bsize: MIB, frsize: 512 }, 512))
 
-test('if Node.js does not report the size of a fragment, Linux is asked for it', { skip }, t =>
-  expectUnit(t, '/proc', { bsize: MIB }, loadLinuxCalls()!.pageBytes),
-)
+test('if the system does not report the size of a fragment, the block size is the unit', t =>
+  expectUnit(t, { bsize: MIB, frsize: 0 }, MIB))
 
-test('if the size of a fragment cannot be read, the block size is the unit', t =>
-  expectUnit(t, 'no-such-folder', { bsize: MIB }, MIB))
+test('Node.js reports the size of a fragment', () => {
+  assert.ok(fs.statfsSync('.').frsize > 0)
+})

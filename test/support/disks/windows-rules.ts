@@ -15,7 +15,7 @@ function isAtOrIn(path: string, place: string): boolean {
 
 /**
  * Adds the rules of NTFS, as Node.js sees them, to a simulated disk. libuv opens files with FILE_SHARE_DELETE, renames
- * with MoveFileEx, and before version 1.49 (Node.js 20) removes without POSIX semantics:
+ * with MoveFileEx, and removes without POSIX semantics where the file system lacks them:
  *
  * - Names keep their case, but are found in any case.
  * - An open file can be renamed. It cannot be replaced, and a folder that contains it cannot be renamed or removed.

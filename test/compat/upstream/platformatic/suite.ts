@@ -4,7 +4,6 @@ import { startBroker } from '#src/index.js'
 import { inParallel } from '../../../harness/checks.js'
 import { describeEnd, run } from '../../../harness/process.js'
 import { compatDirectory } from '../../broker.js'
-import { newNode } from '../../cache.js'
 import { saslOptions, unsignedTokensOption } from '../../jaas.js'
 import { AUTHORIZER } from '../../node-group.js'
 import { redirects } from '../redirects.js'
@@ -55,7 +54,7 @@ export const platformaticTests: UpstreamSuite = {
 async function install(directory: string | undefined): Promise<InstalledSuite | string> {
   if (directory === undefined) return 'its npm package has no tests: --suite-dir platformatic=FOLDER names a checkout'
   if (!existsSync(join(directory, 'node_modules'))) return `install the development dependencies in ${directory}`
-  const node = await newNode()
+  const node = process.execPath
   const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as { version: string }
   const units = readdirSync(join(directory, 'test'), { recursive: true, encoding: 'utf8' })
     .filter(file => file.endsWith('.test.ts'))

@@ -275,16 +275,14 @@ test('zstd headers that lie are refused before memory is spent on them', () => {
   refuses(() => decompress('zstd', dictionary, generous), 'CORRUPT_MESSAGE')
 })
 
-test('without memory for WebAssembly and without native zstd, frames are read, and valid ones are written', async () => {
+test('without memory for WebAssembly, zstd frames are read, and valid ones are written', async () => {
   await loadCompression('zstd')
   const plains = [0, 1, 128 * 1024, 300_000].map(length => Buffer.alloc(length, 'the same words'))
   const frames = [...plains.map(plain => Buffer.from(compress('zstd', plain))), ...writtenByKafka('zstd')]
   const expected = frames.map(frame => Buffer.from(decompress('zstd', frame, 1 << 24)))
   const script = `
-    import zlib from 'node:zlib'
     import { readFileSync } from 'node:fs'
     WebAssembly.Instance = function () { throw new RangeError('Out of memory') }
-    zlib.zstdCompressSync = zlib.zstdDecompressSync = undefined
     const { compress, decompress, loadCompression } = await import('#protocol/records/compression/compression.js')
     await loadCompression('zstd')
     const rewrite = hex => {

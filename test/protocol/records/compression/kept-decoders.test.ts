@@ -1,15 +1,15 @@
-// Node.js 20 has no zstd. `npm run compat -- platforms --only decoders` runs this file on later versions.
+// `npm run compat -- platforms --only decoders` runs this file on the oldest supported Node.js.
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import * as zlib from 'node:zlib'
+import { zstdDecompressSync } from 'node:zlib'
 import {
   compress,
   decompress,
   decompressTransient,
   loadCompression,
 } from '#protocol/records/compression/compression.js'
-import { enableKeptDecoders, hasKeptDecoder, inflateKept } from '#protocol/records/compression/kept-decoders.js'
+import { enableKeptDecoders, hasKeptDecoders, inflateKept } from '#protocol/records/compression/kept-decoders.js'
 import { isScratch } from '#protocol/records/compression/scratch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import {
@@ -27,6 +27,7 @@ enableKeptDecoders(process.versions)
 /** Set SAMPLES for a longer search. */
 const SAMPLES = Number(process.env.SAMPLES ?? 2000)
 const generous = 1 << 24
+const isTestedNode = process.version.startsWith('v26.')
 
 const zstdPackage = createRequire(import.meta.url)('@bokuweb/zstd-wasm') as {
   decompress(source: Uint8Array, options: { defaultHeapSize: number }): Uint8Array
@@ -43,8 +44,8 @@ function inflateByPackage(frames: Buffer, bytesMax: number): Buffer | null {
 }
 
 test('the decoder of zstd is used on the tested versions of Node.js, also after a frame that it refused', () => {
-  assert.equal(hasKeptDecoder('zstd'), /^v(22\.(1[5-9]|[2-9]\d)|24|26)\./.test(process.version))
-  if (!hasKeptDecoder('zstd')) return
+  assert.equal(hasKeptDecoders(), isTestedNode)
+  if (!hasKeptDecoders()) return
   const target = Buffer.alloc(generous)
   for (const frame of writtenByKafka('zstd').slice(0, 40)) {
     const plain = inflateByPackage(frame, generous)!
@@ -70,9 +71,9 @@ function resultOf(bytes: Buffer, bytesMax: number): Buffer | InvalidRecordError 
 
 test('Bun, Deno and untested versions of Node.js do not get the kept decoders', t => {
   t.after(() => enableKeptDecoders(process.versions))
-  for (const versions of [{ node: '24.3.0', bun: '1.5.0' }, { node: '24.2.0', deno: '2.9.6' }, { node: '99.0.0' }]) {
+  for (const versions of [{ node: '26.12.0', bun: '1.5.0' }, { node: '26.5.0', deno: '2.9.10' }, { node: '99.0.0' }]) {
     enableKeptDecoders(versions)
-    assert.deepEqual([hasKeptDecoder('gzip'), hasKeptDecoder('zstd')], [false, false])
+    assert.equal(hasKeptDecoders(), false)
   }
 })
 
@@ -89,14 +90,13 @@ test('gzip is decompressed into the reused memory, batch after batch', () => {
   for (const text of ['one', 'two', 'three']) {
     const plain = decompressTransient('gzip', compress('gzip', Buffer.from(text)), generous)
     assert.equal(Buffer.from(plain).toString(), text)
-    assert.equal(isScratch(plain), /^v2[0246]\./.test(process.version))
+    assert.equal(isScratch(plain), isTestedNode)
   }
 })
 
 test('zstd gives the results of the package; only what node:zlib accepts is accepted besides', t => {
   const seed = testSeed()
   t.diagnostic(`SEED=${seed}`)
-  const { zstdDecompressSync } = zlib as { zstdDecompressSync?: (bytes: Buffer) => Buffer }
   let [index, accepted] = [0, 0]
   for (const { bytes, bytesMax } of compressedSamples('zstd', seed, SAMPLES)) {
     const name = `sample ${index++}`
@@ -108,9 +108,9 @@ test('zstd gives the results of the package; only what node:zlib accepts is acce
       assert.ok(result.equals(expected), name)
       accepted++
     } else {
-      assert.ok(hasKeptDecoder('zstd'), name)
+      assert.ok(hasKeptDecoders(), name)
       // Some versions stop after the first frame.
-      const first = zstdDecompressSync!(bytes)
+      const first = zstdDecompressSync(bytes)
       assert.ok(result.subarray(0, first.length).equals(first), name)
     }
   }

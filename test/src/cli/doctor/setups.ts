@@ -65,7 +65,7 @@ export async function serve(context: TestContext, server: net.Server): Promise<s
 export function forward(context: TestContext, to: () => string, allows = (_: Buffer) => true): Promise<string> {
   const server = net.createServer(outer => {
     const inner = net.connect(parseAddress(to())!).on('error', () => outer.destroy())
-    outer.on('data', bytes => allows(bytes) && inner.write(bytes)).on('close', () => inner.destroy())
+    outer.on('data', (bytes: Buffer) => allows(bytes) && inner.write(bytes)).on('close', () => inner.destroy())
     inner.pipe(outer)
   })
   return serve(context, server)

@@ -78,7 +78,7 @@ test('a full disk refuses a put, which leaves nothing', async context => {
   assert.deepEqual(readdirSync(path), [])
 })
 
-test('a folder over its quota is full, although Node.js 20 has no name for that error', async context => {
+test('a folder over its quota is full, although Node.js has no name for that error', async context => {
   const { store } = newStore(context)
   const fields = process.platform === 'win32' ? { code: 'EDQUOT' } : { code: 'UNKNOWN', errno: -constants.errno.EDQUOT }
   wrap(context, 'writev', (_, done) => done(Object.assign(new Error('unknown error'), fields)))

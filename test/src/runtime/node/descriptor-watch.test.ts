@@ -38,7 +38,7 @@ for (const [name, program] of Object.entries(SERVERS)) {
     t.after(() => sockets.map(socket => socket.destroy()))
     const dropped = Promise.race(sockets.map(socket => once(socket, 'close').catch(() => {})))
     assert.match(
-      (await lines.next()).value,
+      (await lines.next()).value!,
       /limit of open files \(EMFILE\), so new connections are dropped.*ulimit -n/,
     )
     await dropped

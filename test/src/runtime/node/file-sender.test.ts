@@ -50,7 +50,7 @@ async function setting(t: TestContext) {
   const received = async (): Promise<Buffer> => {
     const chunks: Buffer[] = []
     await once(
-      client.on('data', chunk => chunks.push(chunk)),
+      client.on('data', (chunk: Buffer) => chunks.push(chunk)),
       'close',
     )
     return Buffer.concat(chunks)

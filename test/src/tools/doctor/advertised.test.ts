@@ -63,7 +63,7 @@ function naming(context: TestContext, length: number): Promise<string> {
   }
   return serve(
     context,
-    net.createServer(socket => socket.on('data', bytes => socket.write(Buffer.concat(respond(bytes))))),
+    net.createServer(socket => socket.on('data', (bytes: Buffer) => socket.write(Buffer.concat(respond(bytes))))),
   )
 }
 
