@@ -60,8 +60,8 @@ let loading: Promise<void> | null = null
 let readFile: ((path: string) => Uint8Array) | null = null
 
 /**
- * Enables lazy loading of the package on first use, to save memory. `read` is used to read the WebAssembly file. Without
- * lazy loading, the package is used only after `loadZstd`.
+ * Enables lazy loading of the package on first use, to save memory. `read` is used to read the WebAssembly file.
+ * Without lazy loading, the package is used only after `loadZstd`.
  */
 export function loadZstdWhenNeeded(read: (path: string) => Uint8Array): void {
   readFile = read
