@@ -46,7 +46,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     install: {
       folder: 'install',
       question: 'Does the package work in other projects, with their test runners and compilers?',
-      short: ["'git URL' 'the tarball on' 'newer native' nodenext 'Jest, CommonJS' forks Mocha node:test"],
+      short: ["'git URL' 'the tarball on' untested refusal nodenext 'Jest, CommonJS' forks Mocha node:test"],
       budget: 200,
       load: 'cpu',
     },
