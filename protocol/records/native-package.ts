@@ -7,8 +7,14 @@
 type Require = (id: string) => unknown
 
 /** Loads `file` of the native package `name`. Throws if it is not installed or its version is not one of `tested`. */
-export function requireTested(require: Require, name: string, file: string, tested: readonly string[]): unknown {
-  const { version } = require(`${name}/package.json`) as { readonly version: string }
+export function requireTested(
+  require: Require,
+  name: string,
+  file: string,
+  tested: readonly string[],
+  manifest = `${name}/package.json`,
+): unknown {
+  const { version } = require(manifest) as { readonly version: string }
   if (!tested.includes(version)) throw new Error(`${name} ${version} is not a tested version (${tested.join(', ')})`)
   return require(file)
 }

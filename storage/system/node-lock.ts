@@ -1,5 +1,6 @@
 import * as fs from 'node:fs'
 import { createRequire } from 'node:module'
+import { dirname, join } from 'node:path'
 import { noteFallback, requireTested } from '#protocol/records/native-package.js'
 import { valueOr } from '../control-flow.js'
 import { hasCode, type Lock } from '../disk.js'
@@ -41,12 +42,16 @@ export function loadFileLocks(): FileLocks | null {
   return loaded
 }
 
+type Require = ((id: string) => unknown) & { resolve(id: string): string }
+
 /** Loads the native package. Throws if it is missing, or does not support this platform or Node-API version. */
-export function requireFileLocks(require: (id: string) => unknown, nodeApiVersion: number): FileLocks {
+export function requireFileLocks(require: Require, nodeApiVersion: number): FileLocks {
   const tested = Object.keys(lockPackageVersions).filter(version => lockPackageVersions[version]! <= nodeApiVersion)
   // Load the file directly, because the package's own search for it takes longer than everything else at start.
-  const file = `${lockPackage}/prebuilds/${process.platform}-${process.arch}/${lockPackage}.node`
-  const locks = requireTested(require, lockPackage, file, tested) as Partial<FileLocks>
+  // The package does not export that file, and exports its manifest only under this name.
+  const manifest = require.resolve(`${lockPackage}/package`)
+  const file = join(dirname(manifest), 'prebuilds', `${process.platform}-${process.arch}`, `${lockPackage}.node`)
+  const locks = requireTested(require, lockPackage, file, tested, manifest) as Partial<FileLocks>
   if (typeof locks.tryLock !== 'function') throw new Error(`${file} has no tryLock`)
   return locks as FileLocks
 }

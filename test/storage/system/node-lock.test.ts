@@ -12,7 +12,7 @@ const root = scratchFolder({ after })
 
 /** A `require` that finds the package in this version, and counts how often its native part is loaded. */
 function installed(version: string) {
-  const found = { loads: 0, require }
+  const found = { loads: 0, require: Object.assign(require, { resolve: (id: string) => `/${id}.json` }) }
   function require(id: string): unknown {
     if (id.endsWith('package.json')) return { version }
     found.loads++
@@ -98,7 +98,7 @@ test('a broker without native packages runs and says so once at debug level', ()
   assert.equal(run.status, 0, run.stderr)
   assert.deepEqual(run.stdout.trim().split('\n'), [
     'checksums are computed without native code: not installed: @node-rs/crc32/package.json',
-    'only processes of Ottla respect the locks of log directories: not installed: fs-native-extensions/package.json',
+    'only processes of Ottla respect the locks of log directories: not installed: fs-native-extensions/package',
   ])
 })
 
