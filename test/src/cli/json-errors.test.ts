@@ -35,7 +35,7 @@ test('the doctor refuses with JSON too', () => {
 })
 
 test('surplus arguments are counted but not shown, because they may be the rest of a password', () => {
-  for (const line of ['start --override ssl.key.password=my secret', 'users set alice secret --json']) {
+  for (const line of ['start --override ssl.key.password=my long secret', 'users set alice secret --json']) {
     const { status, stdout, stderr } = spawnSync(process.execPath, ['dist/bundle/main.cjs', ...line.split(' ')])
     assert.equal(status, 2, line)
     assert.match(String(stderr), /too many arguments.* but got \d\.\n/, line)
