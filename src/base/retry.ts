@@ -1,6 +1,5 @@
 /** The retry loop shared by all clients. Each client configures it with a RetryPolicy. */
 
-import { deferred } from '#storage/control-flow.js'
 import { now, pause } from '../runtime/node/real-time.js'
 import { pauseUntil } from '../runtime/pause.js'
 import type { Clock, Millis } from '../runtime/ports.js'
@@ -98,7 +97,7 @@ export class Retry {
     const pauseMs = this.#backOff.next()
     if (signal?.aborted) return
     if (clock === null) return await pause(pauseMs, signal)
-    const { promise: aborted, resolve: wake } = deferred<unknown>()
+    const { promise: aborted, resolve: wake } = Promise.withResolvers<unknown>()
     signal?.addEventListener('abort', wake)
     await pauseUntil(clock, clock.now() + pauseMs, signal && aborted)
     signal?.removeEventListener('abort', wake)

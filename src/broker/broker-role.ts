@@ -2,7 +2,6 @@ import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { AllocateProducerIds } from '#protocol/messages/allocate-producer-ids.js'
 import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
-import { deferred } from '#storage/control-flow.js'
 import { type LogDirectory, lockName } from '#storage/directory/log-directory.js'
 import { refusesAcls } from '../config/authorizer.js'
 import type { BrokerConfig } from '../config/broker-config.js'
@@ -136,9 +135,9 @@ export class BrokerRole {
   readonly #tiering = new TieringSwitch()
   #cordonedIds: readonly string[] = []
   /** Resolves when the published metadata shows this broker unfenced, so that clients see it in Metadata responses. */
-  readonly #seenUnfenced = deferred()
+  readonly #seenUnfenced = Promise.withResolvers<void>()
   /** Resolves when the cluster has a metadata.version. The controller refuses a registration before that. */
-  readonly #clusterKnown = deferred()
+  readonly #clusterKnown = Promise.withResolvers<void>()
 
   constructor(parts: BrokerRoleParts) {
     const { dynamic } = parts

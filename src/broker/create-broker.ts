@@ -1,6 +1,5 @@
 import { resolve } from 'node:path'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
-import { deferred } from '#storage/control-flow.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { AuditLog } from '../request/audit/audit-log.js'
 import { demotingLogger } from '../runtime/logger.js'
@@ -63,11 +62,11 @@ export interface BrokerHooks {
 /** Creates a node without starting it. */
 export function createBroker(configured: BrokerConfig, ports: BrokerPorts & BrokerHooks): Broker {
   const config = withinMemory(configured, ports)
-  const { promise: failed, resolve: fail } = deferred<Error>()
+  const { promise: failed, resolve: fail } = Promise.withResolvers<Error>()
   const identity = new NodeIdentity(config, ports.hostname)
   let running: Node | null = null
   let stopping: Promise<void> | null = null
-  const { promise: ended, resolve: endStart } = deferred<Error>()
+  const { promise: ended, resolve: endStart } = Promise.withResolvers<Error>()
   let clusterId = ''
   let phase: 'starting' | 'running' | 'stopping' = 'starting'
   // Log info messages at debug level during startup and shutdown, where the CLI already prints one summary line each.

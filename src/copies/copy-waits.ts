@@ -1,5 +1,4 @@
 import { ApiError, ErrorCode } from '#protocol/errors.js'
-import { deferred } from '#storage/control-flow.js'
 import type { Partition } from '../replication/partition/partition.js'
 import { DirectoryWait, prepareAppend } from '../replication/produce/directory-wait.js'
 import { apiError } from '../replication/replication-error.js'
@@ -43,7 +42,7 @@ export class CopyWaits {
   }
 
   async #forOffset(partition: Partition, event: 'whenStored' | 'whenCommitted', endOffset: number): Promise<void> {
-    const { promise, resolve } = deferred<ErrorCode>()
+    const { promise, resolve } = Promise.withResolvers<ErrorCode>()
     const waiter = { endOffset, isOver: false, onReached: () => resolve(ErrorCode.NONE), onLost: resolve }
     const timeout: Parkable = {
       deadline: this.deadline,

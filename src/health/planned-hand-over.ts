@@ -1,6 +1,5 @@
 import type { BrokerHeartbeatResponse } from '#protocol/messages/broker-heartbeat.js'
 import { isSameMove, PLANNED_MOVES_TAG, type PlannedMove } from '#protocol/ottla/planned-moves-tag.js'
-import { type Deferred, deferred } from '#storage/control-flow.js'
 import { isActiveBroker } from '../controller/cluster-view.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { ReplicaManager } from '../replication/replica-manager.js'
@@ -57,7 +56,7 @@ export class PlannedHandOver {
   #plannedAsOf = -1
   /** True from the start of a shutdown. The writes that are held from then on are never appended. */
   #isStopping = false
-  #shutdown: { readonly since: Millis; readonly drained: Deferred<void> } | null = null
+  #shutdown: { readonly since: Millis; readonly drained: PromiseWithResolvers<void> } | null = null
   #timer: Timer | null = null
   #isClosed = false
 
@@ -99,7 +98,7 @@ export class PlannedHandOver {
     const { replicas, clock } = this.#parts
     if (![...(replicas.image?.cluster.brokers.keys() ?? [])].some(id => this.#couldLead(id))) return null
     this.#isStopping = true
-    this.#shutdown = { since: clock.now(), drained: deferred() }
+    this.#shutdown = { since: clock.now(), drained: Promise.withResolvers<void>() }
     this.#check()
     return this.#shutdown?.drained.promise ?? null
   }

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '#storage/control-flow.js'
 import type { SuccessionHooks } from '../replication/partition/leader.js'
 import type { Partition } from '../replication/partition/partition.js'
 import type { Millis } from '../runtime/ports.js'
@@ -17,7 +16,7 @@ type HoldCause = 'fault' | 'move' | 'shutdown'
  * followers copy the rest. A held write is appended if the leader stays, and otherwise gets NOT_LEADER_OR_FOLLOWER.
  */
 export class Succession implements SuccessionHooks {
-  #hold: { readonly causes: Set<HoldCause>; readonly released: Deferred<void> } | null = null
+  #hold: { readonly causes: Set<HoldCause>; readonly released: PromiseWithResolvers<void> } | null = null
   /**
    * True once a producer has written with acks=0, even if that write still waits. Such a producer learns of a new
    * leader only by losing a request, and kafkajs loses them for five minutes.
@@ -65,7 +64,7 @@ export class Succession implements SuccessionHooks {
   }
 
   holdWrites(cause: HoldCause = 'fault'): void {
-    this.#hold ??= { causes: new Set(), released: deferred() }
+    this.#hold ??= { causes: new Set(), released: Promise.withResolvers<void>() }
     this.#hold.causes.add(cause)
   }
 

@@ -1,6 +1,5 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { deferred } from '#storage/control-flow.js'
 import { metaPropertiesName } from '#storage/meta-properties.js'
 import { ConfigError, OperationError, toStartError } from '../base/errors.js'
 import type { BrokerPorts } from '../broker/ports.js'
@@ -49,11 +48,11 @@ export class Cluster {
   readonly #hasStaticVoters: boolean
   readonly #ports: Omit<BrokerPorts, 'logger'>
   readonly #network: HeldListeners
-  readonly #failure = deferred<Error>()
+  readonly #failure = Promise.withResolvers<Error>()
   readonly failed = this.#failure.promise
   readonly #seed: Seed
   readonly #controls: Controls
-  readonly #seeded = deferred()
+  readonly #seeded = Promise.withResolvers<void>()
   #replicasMax = 1
   #closing: Promise<void> | null = null
 

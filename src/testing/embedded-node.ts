@@ -1,4 +1,3 @@
-import { deferred } from '#storage/control-flow.js'
 import { OperationError, toStartError } from '../base/errors.js'
 import { type Broker, readyLine } from '../broker/create-broker.js'
 import type { BrokerPorts } from '../broker/ports.js'
@@ -182,7 +181,7 @@ export class EmbeddedNode implements ClusterNode {
 /** One attempt to start a node. Calling `end` aborts the attempt. */
 class NodeStart {
   readonly ready: Promise<void>
-  readonly #ended = deferred<never>()
+  readonly #ended = Promise.withResolvers<never>()
   #error: Error | null = null
 
   constructor(run: (own: NodeStart) => Promise<void>) {

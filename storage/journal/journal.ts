@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../control-flow.js'
 import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, PART_BYTES_MAX, toBlocks } from './frame.js'
 import type { JournalFile } from './journal-file.js'
 import { type JournalUser, Parts } from './parts.js'
@@ -57,7 +56,7 @@ export class Journal {
   #open: FrameBuilder | null = null
   #spare: FrameBuilder | null = null
   /** Settles when the open frame is on the device; null while that frame is empty. */
-  #written: Deferred | null = null
+  #written: PromiseWithResolvers<void> | null = null
   /** The sequence of the open frame. The header of the file has 0. */
   #sequence = 1
   /** A replay after a power failure would ignore the frames before this sequence. */
@@ -224,7 +223,7 @@ export class Journal {
 
   #schedule(): Promise<void> {
     if (this.#written === null) {
-      this.#written = deferred()
+      this.#written = Promise.withResolvers<void>()
       this.#written.promise.catch(() => {})
       // Begin after the current event, so that all logs that it has appended to share the frame.
       if (this.#running === null) this.#running = this.#writeFrames(done)
@@ -233,7 +232,7 @@ export class Journal {
   }
 
   async #writeFrames(after: Promise<void>): Promise<void> {
-    let written: Deferred | null = null
+    let written: PromiseWithResolvers<void> | null = null
     try {
       await after
       while (this.#written !== null && this.#failure === null) {
@@ -256,7 +255,7 @@ export class Journal {
     if (this.isShortOfSpace) this.#removeIfUnused()
   }
 
-  #onError(error: unknown, written: Deferred | null): Error {
+  #onError(error: unknown, written: PromiseWithResolvers<void> | null): Error {
     const failure = this.#failure ?? this.#fail(error)
     this.stop(failure)
     written?.reject(failure)

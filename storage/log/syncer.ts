@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../control-flow.js'
 import { isMissing } from '../disk.js'
 import { partitionMetadataName } from '../file-names.js'
 import { LogError } from '../log-error.js'
@@ -15,8 +14,8 @@ const done = Promise.resolve()
 export class Syncer {
   readonly #state: LogState
   /** Resolves when the sync in progress has ended, also if it has failed; null if none runs. */
-  #running: Deferred | null = null
-  #waiting: Deferred | null = null
+  #running: PromiseWithResolvers<void> | null = null
+  #waiting: PromiseWithResolvers<void> | null = null
   /** What the pending background sync must cover: only the rolled segments, or the whole log. */
   #background: 'nothing' | 'rolled' | 'whole' = 'nothing'
   /** The offset up to which the sync in progress will make the log durable. */
@@ -114,12 +113,12 @@ export class Syncer {
   }
 
   #wait(): Promise<void> {
-    this.#waiting ??= deferred()
+    this.#waiting ??= Promise.withResolvers<void>()
     return this.#waiting.promise
   }
 
   async #run(isWhole: boolean): Promise<void> {
-    const running = (this.#running = deferred())
+    const running = (this.#running = Promise.withResolvers<void>())
     this.#background = 'nothing'
     this.#state.environment.backgroundSyncs.cancel(this.#backgroundTask)
     try {

@@ -1,5 +1,3 @@
-import { type Deferred, deferred } from '../control-flow.js'
-
 /**
  * Replaces many syncs of files and folders with a few syncs of their whole file system. Each caller waits for a sync
  * that begins after its call. This preserves the order of a log's syncs: first its segments, then its folder, then its
@@ -9,7 +7,7 @@ import { type Deferred, deferred } from '../control-flow.js'
 export class SharedSync {
   readonly #syncAll: () => Promise<boolean>
   /** The result of the next sync, which has not begun yet; null if nobody waits for one. */
-  #next: Deferred<boolean> | null = null
+  #next: PromiseWithResolvers<boolean> | null = null
   #isRunning = false
   #hasFailed = false
 
@@ -20,7 +18,7 @@ export class SharedSync {
 
   /** Resolves with true when all earlier writes are durable, or with false if the caller must sync them itself. */
   join(): Promise<boolean> {
-    const { promise } = (this.#next ??= deferred<boolean>())
+    const { promise } = (this.#next ??= Promise.withResolvers<boolean>())
     if (!this.#isRunning) void this.#run()
     return promise
   }

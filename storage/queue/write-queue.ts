@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '../control-flow.js'
 import type { GroupWriter } from '../disk.js'
 import type { ThreadShares } from './thread-share.js'
 
@@ -16,7 +15,7 @@ interface Entry {
   readonly operation: QueuedOperation
   bytes: number
   isStarted: boolean
-  ended: Deferred | null
+  ended: PromiseWithResolvers<void> | null
   next: Entry | null
 }
 
@@ -80,7 +79,7 @@ export class WriteQueue {
   /** Resolves when the latest barrier has completed; null if no barrier is pending. */
   #barrier: Promise<void> | null = null
   /** Resolves when there is room again; null while the queue is not full. */
-  #room: Deferred | null = null
+  #room: PromiseWithResolvers<void> | null = null
 
   constructor(onFailure: (error: Error) => void, bytesMax = Infinity) {
     this.#bytesMax = Math.min(bytesMax, BYTES_MAX)
@@ -279,8 +278,8 @@ export class WriteQueue {
   }
 }
 
-function newOutcome(): Deferred {
-  const outcome = deferred()
+function newOutcome(): PromiseWithResolvers<void> {
+  const outcome = Promise.withResolvers<void>()
   void handled(outcome.promise)
   return outcome
 }

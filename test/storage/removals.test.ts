@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { deferred } from '#storage/control-flow.js'
 import { type RemovalHost, Removals } from '#storage/removals.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 import { HeldThreads, queueOn } from './queue/support.js'
@@ -25,7 +24,7 @@ test('files that wait for their removal follow each rename of their folder', asy
 
 test('removals wait for those of an earlier call, and follow a rename meanwhile', async () => {
   const begun: string[] = []
-  const { promise: slow, resolve: finish } = deferred()
+  const { promise: slow, resolve: finish } = Promise.withResolvers<void>()
   const disk = { removeAsync: (path: string) => (begun.push(path) === 1 ? slow : Promise.resolve()) }
   const removals = removalsOn(disk)
   removals.add('/data/a-1/first', 1, false)

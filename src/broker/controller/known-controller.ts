@@ -1,4 +1,3 @@
-import { deferred } from '#storage/control-flow.js'
 import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Millis } from '../../runtime/ports.js'
 
@@ -20,7 +19,7 @@ export async function knownController(
   if (found !== -1) return found
   const deadline = clock.now() + WAIT_MS_MAX
   let isGone = false
-  const { promise: gone, resolve: wake } = deferred()
+  const { promise: gone, resolve: wake } = Promise.withResolvers<void>()
   const takeBack = onClose(() => {
     isGone = true
     wake()

@@ -1,5 +1,4 @@
 import { networkInterfaces, tmpdir } from 'node:os'
-import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { watchFileCalls } from '#storage/system/node-patience.js'
@@ -135,8 +134,8 @@ export interface StopRequests {
 
 /** Listens for requests to stop. Call it early: process 1 of a container ignores signals that have no listener. */
 export function listenForStop(): StopRequests {
-  const { promise: first, resolve: ask } = deferred<string>()
-  const { promise: second, resolve: askAgain } = deferred()
+  const { promise: first, resolve: ask } = Promise.withResolvers<string>()
+  const { promise: second, resolve: askAgain } = Promise.withResolvers<void>()
   let signals = 0
   onSignals(SIGNALS, signal => (++signals === 1 ? ask(signal) : askAgain()))
   // A closed IPC channel means that the parent ended before this process began to listen.

@@ -1,5 +1,4 @@
 import { ApiError } from '#protocol/errors.js'
-import { deferred } from '#storage/control-flow.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
 import { pauseUntil } from '../../runtime/pause.js'
@@ -67,7 +66,7 @@ export class TransactionFinisher {
     if (!this.#underway.has(transactionalId)) return true
     const { clock } = this.#parts
     const waiting = entryOf(this.#waiting, transactionalId, () => new Set())
-    const { promise: finished, resolve: wake } = deferred()
+    const { promise: finished, resolve: wake } = Promise.withResolvers<void>()
     waiting.add(wake)
     await pauseUntil(clock, clock.now() + msMax, finished)
     waiting.delete(wake)

@@ -1,4 +1,3 @@
-import { type Deferred, deferred } from '#storage/control-flow.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 import type { Clock } from '../../runtime/ports.js'
 
@@ -6,7 +5,7 @@ import type { Clock } from '../../runtime/ports.js'
 const GROUP_BYTES = 8 * 1024 * 1024
 
 interface Group {
-  readonly turn: Deferred
+  readonly turn: PromiseWithResolvers<void>
   bytes: number
 }
 
@@ -30,7 +29,7 @@ export class RoomLine {
     const known = this.#groups.get(io)
     const groups = known ?? []
     if (groups.length === 0 || (!hasWaited && groups.at(-1)!.bytes >= GROUP_BYTES)) {
-      groups.push({ turn: deferred(), bytes: 0 })
+      groups.push({ turn: Promise.withResolvers<void>(), bytes: 0 })
     }
     const group = groups.at(hasWaited ? 0 : -1)!
     group.bytes += bytes

@@ -1,4 +1,3 @@
-import { deferred } from '#storage/control-flow.js'
 import { RefusedError } from '../../base/errors.js'
 import { type Broker, type BrokerHooks, createBroker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
@@ -153,7 +152,7 @@ export class Controls {
     while (this.lifecycle.busy !== null) await this.lifecycle.busy
     if (this.#isClosed) throw new RefusedError(`${name}: the broker is closed`)
     let failure: Error | null = null
-    const interrupted = deferred<never>()
+    const interrupted = Promise.withResolvers<never>()
     const interrupt = (reason: string): void => {
       failure = new RefusedError(`${name}: ${reason}`)
       interrupted.reject(failure)

@@ -1,4 +1,3 @@
-import { deferred } from '#storage/control-flow.js'
 import { toStartError } from '../../base/errors.js'
 import type { Broker } from '../../broker/create-broker.js'
 import type { BrokerPorts } from '../../broker/ports.js'
@@ -12,7 +11,7 @@ import { SamePorts } from './lifecycle/same-ports.js'
 /** One node with test controls. Create it before its directories are formatted. */
 export class SingleNode implements NodeSet {
   readonly controls: Controls
-  readonly #failure = deferred<Error>()
+  readonly #failure = Promise.withResolvers<Error>()
   readonly failed = this.#failure.promise
   readonly #config: BrokerConfig
   readonly #ports: BrokerPorts

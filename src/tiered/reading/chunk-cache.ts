@@ -1,4 +1,3 @@
-import { deferred } from '#storage/control-flow.js'
 import type { LimitedTask, Limiter } from '#storage/queue/limiter.js'
 import { bisect, sum } from '../../base/lists.js'
 import type { Loan } from '../../replication/partition/remote-log.js'
@@ -35,7 +34,7 @@ export class CachedChunk implements LimitedTask {
     this.start = start
     this.end = end
     this.cost = pooledBytes(end - start)
-    const { promise, resolve } = deferred<unknown>()
+    const { promise, resolve } = Promise.withResolvers<unknown>()
     this.ended = promise
     this.run = () => read(this).then(resolve)
   }

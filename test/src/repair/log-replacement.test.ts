@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { deferred } from '#storage/control-flow.js'
 import { PartitionLog } from '#storage/log/log.js'
 import { flip } from '../../storage/integrity/support.js'
 import { ALL, DamagedCluster } from './support.js'
@@ -171,7 +170,7 @@ async function withOvertakenRefetch(t: TestContext) {
   })
   // Let the refetch pause after offset 0, whose key is deleted next.
   const { prepare } = PartitionLog.prototype
-  const { promise: paused, resolve } = deferred()
+  const { promise: paused, resolve } = Promise.withResolvers<void>()
   const pausing = t.mock.method(PartitionLog.prototype, 'prepare', function (this: PartitionLog) {
     return this.topic === 't' && this.logEndOffset === 1 ? paused : prepare.call(this)
   })

@@ -5,7 +5,6 @@ import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { MetadataScrubber } from '#src/raft/repair/metadata-scrubber.js'
 import { ReplicaRepair } from '#src/repair/replica-repair.js'
-import { deferred } from '#storage/control-flow.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { DamageError } from '#storage/segment/damage.js'
 import { batchOf } from '../../storage/support.js'
@@ -114,7 +113,7 @@ test('records that no replica has are kept until an operator gives up exactly th
 
 test('a leader whose repair takes long is handed over, and rejoins the ISR afterwards', async t => {
   const c = await DamagedCluster.start(t)
-  const { promise: held, resolve: release } = deferred()
+  const { promise: held, resolve: release } = Promise.withResolvers<void>()
   const repairs = c.repairer(2)
   const answer = repairs.answer.bind(repairs)
   repairs.answer = question => (question.action === 'read' ? held.then(() => answer(question)) : answer(question))

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { compact } from '#storage/compaction/compaction.js'
 import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
-import { deferred } from '#storage/control-flow.js'
 import { offsetName } from '#storage/file-names.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { names, put, restarted, rig, startMs, values } from '../support.js'
@@ -28,7 +27,7 @@ test('a write does not wait for the removal of left-over files and folders', asy
   const deleted = Array.from({ length: 536 }, (_, index) => `${offsetName(index)}.log.deleted`)
   const disk = await killedWith([...deleted, `${offsetName(0)}.log.cleaned`])
   disk.makeDirectory(`/data/events-1.${'0'.repeat(32)}-delete`)
-  const stall = deferred()
+  const stall = Promise.withResolvers<void>()
   for (const method of ['removeAsync', 'removeDirectoryAsync'] as const) {
     disk[method] = path => stall.promise.then(() => disk.remove(path))
   }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { test } from 'node:test'
-import { deferred } from '#storage/control-flow.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { HeldThreads } from '../queue/support.js'
 import { append, batchOf, marker, put, rig, startMs, topicId, values } from '../support.js'
@@ -365,7 +364,7 @@ test('flush.ms counts from the first record that a sync has missed, and is annou
 
 test('a sync replaces the background sync that still waits for its turn', async context => {
   const { log } = await segmentsOf([0])
-  const busy = deferred()
+  const busy = Promise.withResolvers<void>()
   for (const _ of [1, 2]) log.state.environment.backgroundSyncs.add({ run: () => busy.promise })
   put(log, ['a'])
   log.syncInBackground()
@@ -390,7 +389,7 @@ test('a flush stays due for a batch that was gathered before a sync began, and w
 
 test('a timed flush overtakes the syncs of rolled segments', async () => {
   const { log } = await segmentsOf([0])
-  const [running, waiting] = [deferred(), deferred()]
+  const [running, waiting] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   for (const { promise } of [running, running, waiting, waiting])
     log.state.environment.backgroundSyncs.add({ run: () => promise })
   log.roll(startMs)

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { withMethods } from '#src/base/objects.js'
-import { type Deferred, deferred } from '#storage/control-flow.js'
 import { SharedSync } from '#storage/queue/shared-sync.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { configOf, put, rig, startMs, topicId, values } from '../support.js'
 
 function held() {
-  const syncs: Deferred<boolean>[] = []
-  return { syncs, shared: new SharedSync(() => syncs[syncs.push(deferred()) - 1]!.promise) }
+  const syncs: PromiseWithResolvers<boolean>[] = []
+  return { syncs, shared: new SharedSync(() => syncs[syncs.push(Promise.withResolvers<boolean>()) - 1]!.promise) }
 }
 
 test('callers share a sync that begins after their call', async () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { deferred } from '#storage/control-flow.js'
 import { ThreadShare } from '#storage/queue/thread-share.js'
 import { FolderLane, WriteQueue } from '#storage/queue/write-queue.js'
 
@@ -50,7 +49,7 @@ test('an append overtakes housekeeping, and every other operation waits for it',
   const queue = new WriteQueue(ignore)
   const order: string[] = []
   const named = (name: string) => ({ kind: 'write' as const, run: async () => order.push(name) })
-  const slow = deferred()
+  const slow = Promise.withResolvers<void>()
   queue.add(lane, named('create'))
   queue.addAside(lane, { kind: 'write', run: () => slow.promise.then(named('rename').run) })
   queue.add(lane, { ...named('append'), fitsGroup: () => false })

@@ -1,4 +1,3 @@
-import { deferred } from '#storage/control-flow.js'
 import { BackOff, doubling } from '../../../base/back-off.js'
 import { LATE } from '../../../base/waits.js'
 import type { Millis, Timer } from '../../../runtime/ports.js'
@@ -21,7 +20,7 @@ const WARN_AFTER_MS: Millis = 30_000
 
 /** The registry's log, stored in the schemas topic. It keeps consuming the topic until `close` is called. */
 export class TopicLog<S extends ReplayedState> implements RegistryLog<S> {
-  readonly #readiness = deferred()
+  readonly #readiness = Promise.withResolvers<void>()
   /** Resolves when the topic has been loaded or found unusable, or when the log is closed. */
   readonly ready = this.#readiness.promise
   /** The number of times that `catchUp` has resolved without reaching the leader. */

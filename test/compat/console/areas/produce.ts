@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { deferred } from '#storage/control-flow.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
 import type { Tab } from '../tab.js'
@@ -88,7 +87,7 @@ export async function checks({ check, ottla, registryUrl }: ConsoleSuite): Promi
   await check('what is typed before the schema is known gets the schema', async tab => {
     await create('produce-slow')
     const id = await register('produce-slow-value', '"int"')
-    const { promise: released, resolve: release } = deferred()
+    const { promise: released, resolve: release } = Promise.withResolvers<void>()
     await tab.page.route('**/api/messages/formats*', route => released.then(() => route.continue()))
     await tab.open('/messages?topic=produce-slow')
     await tab.click('Produce')

@@ -6,7 +6,6 @@ import { format } from '#src/cli/node/format.js'
 import { createLogger } from '#src/cli/node/logger.js'
 import { runBroker } from '#src/cli/node/start.js'
 import { renderProperties } from '#src/config/properties.js'
-import { deferred } from '#storage/control-flow.js'
 import { freePort } from '../../../harness/ports.js'
 import { clientLogin } from '../../../support/network/sasl-nodes.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
@@ -40,8 +39,8 @@ async function guideNode(t: TestContext) {
   const run = async (text: string, work: () => Promise<unknown> = async () => {}, seed?: string) => {
     const config = configOf({}, writeInto(folder, 'server.properties', text))
     const logger = keepingLogger()
-    const stop = deferred<string>()
-    const stopRequests = { first: stop.promise, second: deferred().promise, ask: stop.resolve }
+    const stop = Promise.withResolvers<string>()
+    const stopRequests = { first: stop.promise, second: Promise.withResolvers<void>().promise, ask: stop.resolve }
     let working: Promise<unknown> | undefined
     const onReady = () => {
       working = work().finally(() => stop.resolve('done'))

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { ApiError, ErrorCode } from '#protocol/errors.js'
 import type { SweepResponse, TransactionDecision } from '#src/coordinator/transaction/transaction-commands.js'
 import { TransactionFinisher } from '#src/coordinator/transaction/transaction-finisher.js'
-import { deferred } from '#storage/control-flow.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../support.js'
@@ -100,7 +99,7 @@ test('while markers are being written, only a later decision of the same id caus
 
 test('a slow sweep does not repeat the markers of a transaction that was completed meanwhile', async () => {
   const { finisher, shard, after, write } = await begin()
-  const sweep = deferred<SweepResponse>()
+  const sweep = Promise.withResolvers<SweepResponse>()
   shard.sweep = () => sweep.promise
   finisher.finish(decision('x', 5))
   assert.deepEqual(await after(10_000), ['markers 5', 'sweep at 10000'])
@@ -111,7 +110,7 @@ test('a slow sweep does not repeat the markers of a transaction that was complet
 
 test('waiting for a transaction ends when it is recorded as complete, or at the time limit', async () => {
   const { finisher, shard, after, write } = await begin()
-  const completion = deferred<null>()
+  const completion = Promise.withResolvers<null>()
   shard.complete = () => completion.promise
   finisher.finish(decision('x', 5))
   const waits = [finisher.waitFor('other', 1000), finisher.waitFor('x', 1000), finisher.waitFor('x', 2000)].map(watched)
@@ -210,7 +209,7 @@ test('an unexpected error while recording the end is thrown instead of retried',
 
 test('after close, nothing is sent, recorded or logged, and no timer is left', async () => {
   const { finisher, shard, logger, clock, after, write } = await begin()
-  const completion = deferred<null>()
+  const completion = Promise.withResolvers<null>()
   shard.complete = () => completion.promise
   finisher.finish(decision('recording', 5, []))
   finisher.finish(decision('writing', 6))

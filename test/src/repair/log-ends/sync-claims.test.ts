@@ -3,7 +3,6 @@ import { type TestContext, test } from 'node:test'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ResourceType } from '#src/metadata/image.js'
 import { parseSyncClaim } from '#src/repair/log-ends/sync-claim-file.js'
-import { deferred } from '#storage/control-flow.js'
 import { copyDisk } from '../../../sim/disk-files.js'
 import { StallingCluster, type StallingNode } from '../../health/stalling-cluster.js'
 
@@ -97,7 +96,7 @@ test('a replica goes on syncing until its claim lists the topic', async t => {
   const flushMessages = () => second.broker.parts!.broker!.replicas.partitionOf('a', 0).config.flushMessages
   const { disk } = second
   const replace = disk.replaceFileAsync.bind(disk)
-  const held = deferred()
+  const held = Promise.withResolvers<void>()
   disk.replaceFileAsync = (...given) => held.promise.then(() => replace(...given))
   await configure(ResourceType.TOPIC, 'a', 'flush.messages', '5')
   assert.equal(flushMessages(), 1)
@@ -142,7 +141,7 @@ test('a process makes no claim before it has synced the records of a killed one'
   const path = second.pathOf('a')
   const { disk } = second
   const syncNode = disk.syncNode.bind(disk)
-  const held = deferred()
+  const held = Promise.withResolvers<void>()
   disk.syncNode = async (node, file) => {
     if (file.startsWith(`${path}/a-0/`) || file === `${path}/journal`) await held.promise
     return syncNode(node, file)

@@ -7,7 +7,6 @@ import type { PartitionConfig } from '#src/replication/partition/partition-confi
 import type { ReplicationConfig } from '#src/replication/replication-config.js'
 import { diskFindings } from '#src/tools/doctor/disks.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
-import { deferred } from '#storage/control-flow.js'
 import { batchOf, records as storedRecords } from '../../../storage/support.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
@@ -80,7 +79,7 @@ test('a round waits for its writes, and a stalled directory does not stop the cl
     for (let i = 0; i < 60; i++) produceTo(client, keyed('key', `value ${i}`), { topic })
   }
   const { log, directory } = broker.replicas.partitionOf('stalled', 0)
-  const written = deferred()
+  const written = Promise.withResolvers<void>()
   log.io.whenWritten = () => written.promise
   broker.replicas.startHousekeeping()
   await clock.advance(60_000)

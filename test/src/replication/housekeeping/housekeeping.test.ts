@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Housekeeping } from '#src/replication/housekeeping/housekeeping.js'
-import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
@@ -68,9 +67,9 @@ test('hurry runs a chore sooner, never later, and not while it is running', asyn
 
 test('an asynchronous chore is scheduled again only after it finished, and its errors are logged', async () => {
   const { clock, logger, housekeeping } = setting()
-  const waiting: ReturnType<typeof deferred<void>>[] = []
+  const waiting: PromiseWithResolvers<void>[] = []
   const run = () => {
-    waiting.push(deferred())
+    waiting.push(Promise.withResolvers<void>())
     return waiting.at(-1)!.promise
   }
   housekeeping.add({ name: 'a chore', initialDelayMs: 100, intervalMs: () => 100, run })

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Deferred, deferred } from '#storage/control-flow.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 import { ALL, DamagedCluster } from '../../repair/support.js'
 
@@ -53,8 +52,8 @@ async function backlogOf(count: number) {
     produceTo(client, batchOf(['a']), { partition: partition.index })
     partition.updateConfig({ ...partition.config, retentionBytes: 0 })
   }
-  const waits: Deferred[] = []
-  const whenRoom = (): Promise<void> => waits[waits.push(deferred()) - 1]!.promise
+  const waits: PromiseWithResolvers<void>[] = []
+  const whenRoom = (): Promise<void> => waits[waits.push(Promise.withResolvers<void>()) - 1]!.promise
   Object.assign(partitions[0]!.log.io, { isFull: true, whenRoom })
 
   /** Returns how many logs are being handled. */

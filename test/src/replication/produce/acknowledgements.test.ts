@@ -3,7 +3,6 @@ import { type TestContext, test } from 'node:test'
 import { errorName } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { PauseWatch } from '#src/metadata/registration/pause-watch.js'
-import { deferred } from '#storage/control-flow.js'
 import type { IoMode } from '#storage/directory-io.js'
 import { IO_MODES } from '../../../support/disks/io-modes.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
@@ -33,7 +32,7 @@ async function setting(ioMode: IoMode = 'inline', isr = [1, 2], replicas = [1, 2
   const clock = new VirtualClock()
   const disk = new SimDisk()
   const stalling = new StallingDisk(disk)
-  const caughtUp = deferred()
+  const caughtUp = Promise.withResolvers<void>()
   const pauses: PauseWatch = new PauseWatch({
     clock,
     logger: keepingLogger(),

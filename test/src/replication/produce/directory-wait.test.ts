@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { Produce } from '#protocol/messages/produce.js'
 import type { Partition } from '#src/replication/partition/partition.js'
-import { deferred } from '#storage/control-flow.js'
 import { LogError } from '#storage/log-error.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
 import { StallingDisk } from '../../../support/disks/stalling-disk.js'
@@ -28,7 +27,7 @@ async function setting(options: BrokerSettingOptions = {}) {
 
 /** Makes the queue of a directory full. The returned function makes room. */
 function fill({ log: { io } }: Partition): () => void {
-  const room = deferred()
+  const room = Promise.withResolvers<void>()
   Object.assign(io, { isFull: true, whenRoom: () => room.promise, load: { ...io.load, writingSince: 0 } })
   return () => {
     Object.assign(io, { isFull: false })
@@ -38,7 +37,7 @@ function fill({ log: { io } }: Partition): () => void {
 
 /** Makes the state of a log cold. The returned function ends its loading. */
 function chill({ log }: Partition): (error?: Error) => void {
-  const loading = deferred()
+  const loading = Promise.withResolvers<void>()
   log.prepare = () => loading.promise
   return error => {
     if (error !== undefined) return loading.reject(error)

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RoomLine } from '#src/replication/produce/room-line.js'
 import type { Clock } from '#src/runtime/ports.js'
-import { deferred } from '#storage/control-flow.js'
 import type { DirectoryIo } from '#storage/directory-io.js'
 
 const MIB = 1024 * 1024
@@ -10,7 +9,7 @@ const MIB = 1024 * 1024
 test('waiting batches are woken in groups of 8 MiB, in order, while the queue has room', async () => {
   const tasks: (() => void)[] = []
   const line = new RoomLine({ soon: (task: () => void) => void tasks.push(task) } as Clock)
-  let room = deferred()
+  let room = Promise.withResolvers<void>()
   const io = { isFull: true, whenRoom: () => room.promise }
   const woken: string[] = []
   const join = (name: string, hasWaited = false) =>
@@ -31,7 +30,7 @@ test('waiting batches are woken in groups of 8 MiB, in order, while the queue ha
   assert.equal(await round(), 'ab')
   assert.equal(join('x'), undefined)
 
-  room = deferred()
+  room = Promise.withResolvers<void>()
   io.isFull = true
   join('f')
   join('b', true)

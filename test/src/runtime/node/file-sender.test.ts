@@ -8,7 +8,6 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import type { Connection, FileRange } from '#src/runtime/ports.js'
-import { deferred } from '#storage/control-flow.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { Recorder } from './recorder.js'
 
@@ -21,7 +20,7 @@ async function setting(t: TestContext) {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-sender-'))
   writeFileSync(join(folder, 'file'), content)
   const file = nodeDisk().open(join(folder, 'file'))
-  const { promise: arrived, resolve: accept } = deferred<Connection>()
+  const { promise: arrived, resolve: accept } = Promise.withResolvers<Connection>()
   const listener = await createNodeNetwork().listen({ host: '127.0.0.1', port: 0, backlog: 10 }, each => accept(each))
   const client = net.connect({ port: listener.port, host: '127.0.0.1' }).on('error', () => {})
   const server = await arrived

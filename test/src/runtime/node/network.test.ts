@@ -4,7 +4,6 @@ import net from 'node:net'
 import { test } from 'node:test'
 import { createNodeNetwork } from '#src/runtime/node/network.js'
 import type { Connection, Listener, Network } from '#src/runtime/ports.js'
-import { deferred } from '#storage/control-flow.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import { Recorder } from './recorder.js'
 
@@ -16,7 +15,7 @@ interface Ends {
 }
 
 async function accepted(network: Network): Promise<Ends> {
-  const { promise: arrived, resolve: accept } = deferred<Connection>()
+  const { promise: arrived, resolve: accept } = Promise.withResolvers<Connection>()
   const listener = await network.listen({ host: '127.0.0.1', port: 0, backlog: 10 }, connection => accept(connection))
   const client = net.connect({ port: listener.port, host: '127.0.0.1', noDelay: true })
   const server = await arrived

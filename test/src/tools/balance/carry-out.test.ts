@@ -5,7 +5,6 @@ import type { Client } from '#src/kafka-client/client.js'
 import { Failure, Status } from '#src/kafka-client/failure.js'
 import { cancelAll } from '#src/tools/balance/cancel.js'
 import { type CarryOptions, carryOut, type MakePlan } from '#src/tools/balance/carry-out.js'
-import { deferred } from '#storage/control-flow.js'
 import { eventually } from '../../../support/wait.js'
 import { CRAWL, intercept, movingCluster, towards, WAIT_MS } from './support.js'
 
@@ -14,7 +13,7 @@ const onNode1 = (count: number) => Array.from({ length: count }, () => [1])
 
 /** Starts slow moves, and resolves when they have copied something. `ended` has the message of a failure. */
 async function crawling(client: Client, planOf: MakePlan, options: CarryOptions = {}) {
-  const { promise: opened, resolve: open } = deferred()
+  const { promise: opened, resolve: open } = Promise.withResolvers<void>()
   const notes: string[] = []
   const ended = carryOut(client, planOf, {
     throttle: CRAWL,

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
-import { deferred } from '#storage/control-flow.js'
 import { randomFor } from '../../../../support/random.js'
 import { compacted, ShareWorld, type StoredStates } from './support.js'
 
@@ -11,7 +10,7 @@ const succeed = () => ErrorCode.NONE
 
 /** Holds changes of share state back until the returned function is called. */
 function hold(world: ShareWorld): () => Promise<void> {
-  const { promise: held, resolve: release } = deferred<ErrorCode>()
+  const { promise: held, resolve: release } = Promise.withResolvers<ErrorCode>()
   world.intercept = () => held
   return () => {
     release(ErrorCode.NONE)
