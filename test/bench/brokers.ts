@@ -96,7 +96,6 @@ let classpath: string | null = null
 /** The class path of Kafka. */
 export function kafkaClasspath(): string {
   classpath ??= execFileSync('test/compat/oracle/kafka', ['classpath'], {
-    env: { ...process.env, KAFKA: 'core' },
     encoding: 'utf8',
   }).trim()
   return classpath

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -9,7 +9,7 @@ import { freePort } from '../harness/ports.js'
 import { runOrThrow } from '../harness/process.js'
 import { responds } from '../harness/wire.js'
 import { eventually } from '../support/wait.js'
-import { installed, javaPackages } from './cache.js'
+import { installed, requireJava } from './cache.js'
 
 /** The root of the project. This file runs as dist/test/compat/broker.js. */
 export const projectDirectory = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..')
@@ -50,28 +50,30 @@ export function builtOttla(): string {
   return BUILT_OTTLA
 }
 
-const classpaths = new Map<string, Promise<string>>()
+let kafkaInstallation: Promise<string> | undefined
 /** The class archive of each class path that is installed. */
 const archives = new Map<string, string>()
 
-/** Installs Java and Kafka's jars, and returns their class path: `core` for the broker, `all` for clients and tools. */
-export function kafkaJars(set: 'core' | 'all'): Promise<string> {
-  const install = async () => {
-    await ([...classpaths.values()][0] ?? javaPackages())
-    const options = { env: { KAFKA: set }, timeoutMs: 900_000 }
-    const oracle = async (...args: string[]) =>
-      (await withInstallLock(() => runOrThrow('bash', [oracleScript, ...args], options))).stdout.trim()
+/** Installs Java and Kafka's jars, and returns their class path. */
+export function kafkaJars(): Promise<string> {
+  const oracle = async (...args: string[]) =>
+    (await withInstallLock(() => runOrThrow('bash', [oracleScript, ...args], { timeoutMs: 900_000 }))).stdout.trim()
+  kafkaInstallation ??= requireJava().then(async () => {
     const classpath = await oracle('classpath')
-    archives.set(classpath, join(await oracle('archive', String(await freePort(2))), `${set}.jsa`))
+    archives.set(classpath, join(await oracle('archive', String(await freePort(2))), 'kafka.jsa'))
     return classpath
-  }
-  if (!classpaths.has(set)) classpaths.set(set, install())
-  return classpaths.get(set)!
+  })
+  return kafkaInstallation
+}
+
+/** Returns the version of Apache Kafka that the suites install. */
+export function oracleVersion(): string {
+  return /<kafka\.version>([^<]+)/.exec(readFileSync(join(compatDirectory, 'oracle', 'pom.xml'), 'utf8'))![1]!
 }
 
 /** Returns a class path in which `first` takes precedence over Kafka's jars, and makes a class archive for it. */
-export async function beforeKafkaJars(first: string, set: 'core' | 'all'): Promise<string> {
-  const jars = await kafkaJars(set)
+export async function beforeKafkaJars(first: string): Promise<string> {
+  const jars = await kafkaJars()
   const classpath = `${first}:${jars}`
   const classList = join(dirname(archives.get(jars)!), 'classes')
   const folder = await installed('class-archive', [classpath, classList], async cwd => {
@@ -99,7 +101,7 @@ export function startOttla(options: BrokerOptions): Promise<StartedBroker> {
 }
 
 export async function startKafka(options: BrokerOptions): Promise<StartedBroker> {
-  await kafkaJars('core')
+  await kafkaJars()
   return startNode('kafka', options)
 }
 

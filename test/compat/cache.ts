@@ -140,13 +140,8 @@ export async function succeeds(command: string, args: readonly string[]): Promis
   return finished?.code === 0
 }
 
-/**
- * Installs Java and Maven, which Apache Kafka needs. To see whether they are installed, it looks the commands up in
- * PATH, because running them would take a second.
- */
-export async function javaPackages(): Promise<void> {
-  await systemPackages([
-    { packages: ['openjdk-17-jdk-headless'], present: () => succeeds('sh', ['-c', 'command -v javac']) },
-    { packages: ['maven'], present: () => succeeds('sh', ['-c', 'command -v mvn']) },
-  ])
+/** Throws if Java or Maven is missing. Debian's own are older than those that the suites need. */
+export async function requireJava(): Promise<void> {
+  if (!(await succeeds('sh', ['-c', 'command -v javac && command -v mvn'])))
+    throw new Error('install a JDK 25 and Maven, which Apache Kafka needs')
 }

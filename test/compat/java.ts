@@ -12,7 +12,7 @@ const LOGGING = ['-Dorg.slf4j.simpleLogger.showDateTime=true', '-Dorg.slf4j.simp
 
 /** Returns the class path of Kafka's clients, Streams, Connect and MirrorMaker, with a logger. */
 export function kafkaClasspath(): Promise<string> {
-  return loggingKafkaJars('all')
+  return loggingKafkaJars()
 }
 
 /** Compiles Java files. Returns the class path that has `classpath` and then them. */

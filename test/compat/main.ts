@@ -1,7 +1,7 @@
 /** npm run compat -- [SUITE] [options]. Without a name, it runs the suite of the real clients. */
 import { describeList } from '../harness/flags.js'
 import type { SuiteMain } from '../harness/suite.js'
-import { SUITES } from '../harness/suites.js'
+import { folderOf, SUITES } from '../harness/suites.js'
 
 const rows = SUITES.filter(({ script }) => script === undefined)
 const words = process.argv.slice(2)
@@ -17,5 +17,5 @@ if (!isNamed && args.includes('--help'))
   console.log(`npm run compat -- SUITE [options]\n\n${list}\n\nThe default suite:`)
 
 // Import only the chosen suite, because loading all of them would take seconds.
-const { suite }: { suite: SuiteMain } = await import(`../${row.folder ?? `compat/${name}`}/main.js`)
+const { suite }: { suite: SuiteMain } = await import(`../${folderOf(row)}/main.js`)
 await suite(`npm run compat -- ${name}`, args)

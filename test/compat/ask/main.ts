@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { check, part, type SuiteContext, step } from '../../harness/checks.js'
 import { choices, text, toggle, UsageError } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
-import { javaPackages } from '../cache.js'
+import { requireJava } from '../cache.js'
 import { allowedDifferences } from './allowed.js'
 import { brokerFor } from './brokers.js'
 import { type Comparison, compare, report } from './compare.js'
@@ -22,7 +22,7 @@ export const suite = defineSuite({
     ottla: text('HOST:PORT', 'use this running Ottla'),
     kafka: text('HOST:PORT', 'use this running Kafka'),
   },
-  install: javaPackages,
+  install: requireJava,
   async run(parent, { flags }) {
     const isAttached = (flags.ottla ?? flags.kafka) !== undefined
     const chosen = flags.only ?? (isAttached ? ['plain'] : SCRIPTS)

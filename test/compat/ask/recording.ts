@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { compatDirectory } from '../broker.js'
+import { compatDirectory, oracleVersion } from '../broker.js'
 import { OPTIONS } from './brokers.js'
 import type { ScriptName } from './script.js'
 
@@ -15,8 +15,7 @@ export const howToRecord = (name: ScriptName) => `To record Kafka again: npm run
 
 /** Returns the broker configs and the Kafka version. A recording is valid only while both stay the same. */
 export function setupOf(name: ScriptName): unknown {
-  const pom = readFileSync(join(compatDirectory, 'oracle', 'pom-core.xml'), 'utf8')
-  return { options: OPTIONS[name], versions: pom.match(/<version>.*?</g) }
+  return { options: OPTIONS[name], kafka: oracleVersion() }
 }
 
 export function readRecording(name: ScriptName): string {

@@ -20,7 +20,7 @@ export interface KafkaAssignors {
 
 /** Starts Assign.java with the classes of Kafka's broker. */
 export async function startKafkaAssignors(command: string, javaFlags: readonly string[]): Promise<KafkaAssignors> {
-  const program = ['-cp', await kafkaJars('core'), join(compatDirectory, 'assignors', 'Assign.java')]
+  const program = ['-cp', await kafkaJars(), join(compatDirectory, 'assignors', 'Assign.java')]
   const java = spawn(command, [...javaFlags, ...program], { stdio: ['pipe', 'pipe', 'inherit'] })
   const lines = createInterface({ input: java.stdout })[Symbol.asyncIterator]()
   // If Java ends, `ask` reports it.

@@ -54,7 +54,7 @@ export async function buildGo(): Promise<string> {
 }
 
 async function buildJava(): Promise<string[]> {
-  const kafka = await kafkaJars('core')
+  const kafka = await kafkaJars()
   const driver = await mavenJar('postgres-jdbc', `org.postgresql:postgresql:${versions.postgresJdbc}`)
   const classpath = await compileJava('check', listFiles(JAVA_SOURCE), `${kafka}:${driver}/*`)
   return ['java', ...JAVA_FLAGS, ...classpathFlags(classpath)]

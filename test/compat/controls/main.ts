@@ -1,7 +1,7 @@
 import { check, inParallel, part } from '../../harness/checks.js'
 import { MATCH, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
-import { javaPackages } from '../cache.js'
+import { requireJava } from '../cache.js'
 import { kafkaClasspath } from '../java.js'
 import { confluentPython } from '../suites/confluent.js'
 import { kafkajsPackages } from '../suites/kafkajs.js'
@@ -29,7 +29,7 @@ export const suite = defineSuite({
 Runs the manual's fixture for JUnit, and the conftest.py of earlier versions.`,
   flags: { match: MATCH, kafka: toggle('run only the programs that meet transient errors, on Apache Kafka') },
   async install() {
-    const installs = [javaPackages, kafkaClasspath, junitJars, confluentPython, pytestPython, kafkajsPackages]
+    const installs = [requireJava, kafkaClasspath, junitJars, confluentPython, pytestPython, kafkajsPackages]
     for (const install of installs) await install()
   },
   run: (parent, { flags }) =>

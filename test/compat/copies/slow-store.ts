@@ -24,7 +24,7 @@ const SLOW_READS = 12
 export async function slowStore(context: SuiteContext): Promise<void> {
   const fixtures = join(await localTieredStorage(), '*')
   const file = join(compatDirectory, 'copies', 'SlowStore.java')
-  const classes = (await compileJava('SlowStore', [file], `${fixtures}:${await kafkaJars('core')}`)).split(':').at(-1)
+  const classes = (await compileJava('SlowStore', [file], `${fixtures}:${await kafkaJars()}`)).split(':').at(-1)
   const source = await tieredNode('kafka', await installPrograms(), {})
   const node = source.node(1)
   node.configure({

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
 import { compatDirectory } from '../broker.js'
-import { installed, javaPackages, npmPackages } from '../cache.js'
+import { installed, npmPackages, requireJava } from '../cache.js'
 import { copyClient } from '../suites/kafkajs.js'
 import { versions } from '../versions.js'
 import type { Docker } from './daemon.js'
@@ -28,7 +28,7 @@ const nodePackages = () =>
 async function javaJars(): Promise<string> {
   const pom = readFileSync(join(programs, 'pom.xml'), 'utf8').replace('TESTCONTAINERS', versions.testcontainersJava)
   const directory = await installed('java-testcontainers', pom, async partial => {
-    await javaPackages()
+    await requireJava()
     writeFileSync(join(partial, 'pom.xml'), pom)
     const args = ['-q', '-B', 'dependency:copy-dependencies', '-DoutputDirectory=jars']
     await runOrThrow('mvn', args, { cwd: partial, timeoutMs: 600_000 })

@@ -46,7 +46,7 @@ type Run = (broker: Broker) => Promise<Outcome>
 
 async function install() {
   await installNetworkTools()
-  const jars = await loggingKafkaJars('core')
+  const jars = await loggingKafkaJars()
   const classes = await compileJava('failover', [join(CLIENTS_FOLDER, 'NoRetries.java')], jars)
   const programs = {
     kafkajs: await kafkajsPackages(),

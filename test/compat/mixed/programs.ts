@@ -24,10 +24,10 @@ export function mavenJar(name: string, artifact: string): Promise<string> {
 export const loggerJar = () => mavenJar('slf4j-simple', SLF4J_SIMPLE)
 
 /** Returns the class path of Kafka's jars with a logger. It must come first, because those jars have a silent one. */
-export async function loggingKafkaJars(set: 'core' | 'all'): Promise<string> {
+export async function loggingKafkaJars(): Promise<string> {
   // This also installs Maven, which fetches the logger.
-  await kafkaJars(set)
-  return beforeKafkaJars(`${await loggerJar()}/*`, set)
+  await kafkaJars()
+  return beforeKafkaJars(`${await loggerJar()}/*`)
 }
 
 export { builtOttla }
@@ -41,9 +41,8 @@ export function withoutJava(ottla = builtOttla()): Programs {
 /** Installs Apache Kafka. */
 export async function installPrograms(): Promise<Programs> {
   const ottla = builtOttla()
-  await kafkaJars('all')
-  const jars = await kafkaJars('core')
-  const withLogger = await loggingKafkaJars('core')
+  const jars = await kafkaJars()
+  const withLogger = await loggingKafkaJars()
   return {
     ottla,
     kafkaServer: (properties, javaFlags = []) => [

@@ -25,7 +25,7 @@ export const suite = defineSuite({
       { packages: ['iproute2'], present: () => succeeds('ip', ['-V']) },
     ])
     await installPrograms()
-    const jars = (await runOrThrow('bash', [oracleScript, 'classpath'], { env: { KAFKA: 'core' } })).stdout.trim()
+    const jars = (await runOrThrow('bash', [oracleScript, 'classpath'])).stdout.trim()
     const site = await Site.open(context, { '/opt/kafka': dirname(jars) })
     // Each step works with the cluster that the one before it has left.
     const change = (name: string, body: () => Promise<void>) =>

@@ -2,8 +2,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { compatDirectory } from '../broker.js'
-import { oracleVersion } from '../upstream/record.js'
+import { compatDirectory, oracleVersion } from '../broker.js'
 import { versions } from '../versions.js'
 import type { Outcome } from './outcome.js'
 import { brokerConfigsOf, type Story } from './story.js'
@@ -12,7 +11,7 @@ const pathOf = ({ name }: Story) => join(compatDirectory, 'ordinary', 'recorded'
 
 /** A recording is valid only while all of this stays the same. */
 function setupOf(story: Story): object {
-  const { kafkajs, confluentKafka: librdkafka } = versions
+  const { kafkajs, recordedConfluentKafka: librdkafka } = versions
   const { nodes, tls = false } = story
   return { kafka: oracleVersion(), kafkajs, librdkafka, nodes, tls, configs: brokerConfigsOf(story) }
 }

@@ -57,11 +57,10 @@ export const descriptionsPart: Part = {
   },
 }
 
-/** What changes by itself, or differs because the real tools are of Kafka 4.3, which lacks the newest versions. */
+/** What changes by itself. */
 const IGNORED: Readonly<Record<string, RegExp>> = {
   'metadata-quorum': /(?<=(Epoch|mark|Lag\w*): +|\t)-?\d+ *(?=\s)/g,
-  features: /(?<=Epoch: )\d+|(UNKNOWN \d+|4\.4-IV\d) */g,
-  'broker-api-versions': /(?<=usable: )\d+|\w+\(9[34]\).*/g,
+  features: /(?<=Epoch: )\d+/g,
 }
 
 /** Sorts the lines, because Kafka's tools print in the order of hash tables. `$` shows the spaces at their ends. */

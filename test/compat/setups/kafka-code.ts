@@ -7,7 +7,7 @@ const RUN_MS_MAX = 900_000
 
 /** Compiles a Java file of the suites with the jars of Kafka's broker, which include Jackson. Returns the class path. */
 async function compileWithKafka(file: string): Promise<string> {
-  return compileJava(basename(file, '.java'), [join(compatDirectory, file)], await kafkaJars('core'))
+  return compileJava(basename(file, '.java'), [join(compatDirectory, file)], await kafkaJars())
 }
 
 /**

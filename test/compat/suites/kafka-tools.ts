@@ -11,7 +11,7 @@ import { transactionChecks } from './tools/transactions.js'
 export const kafkaToolsSuite: Suite = {
   name: 'kafka-tools',
   about: "Apache Kafka's command line tools, and with them the Java producer, consumer and admin client",
-  install: () => kafkaJars('all'),
+  install: () => kafkaJars(),
   run: async context => {
     const tools = makeTools(context)
     await topicChecks(context, tools)

@@ -8,7 +8,7 @@ import { defineSuite } from '../../harness/suite.js'
 import { scrape } from '../../src/services/metrics/scrape.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
-import { javaPackages } from '../cache.js'
+import { requireJava } from '../cache.js'
 import { kafkaClasspath, startJava } from '../java.js'
 import { examples } from '../monitoring/manual.js'
 import { confluentPython } from '../suites/confluent.js'
@@ -18,7 +18,7 @@ const WAIT_MS_MAX = 90_000
 export const suite = defineSuite({
   about: 'Lets a Java client and librdkafka push their metrics, which /metrics must show.',
   async run(context) {
-    await javaPackages()
+    await requireJava()
     const [classpath, python] = [await kafkaClasspath(), await confluentPython()]
     const broker = await startBroker({ options: { 'http.listener': 0 }, topics: { events: {} } })
     const bootstrap = broker.bootstrapServers

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { run, runOrThrow } from '../../harness/process.js'
 import { kafkaJars } from '../broker.js'
-import { installed, javaPackages, succeeds, systemPackages } from '../cache.js'
+import { installed, requireJava, succeeds, systemPackages } from '../cache.js'
 import { readTable, runUnits, type TestTable } from './librdkafka-run.js'
 import { clientSetups, extendedUnits, securedBrokers, securedUnits } from './librdkafka-security.js'
 import type { InstalledSuite, UpstreamSuite } from './suite.js'
@@ -176,9 +176,9 @@ export const librdkafkaSecurityTests: UpstreamSuite = {
 
 /** Installs the compilers, libraries and Java tools that the tests need. */
 export async function installBuildTools(): Promise<void> {
-  await javaPackages()
+  await requireJava()
   // Install Kafka's jars now, before a test has to wait for them.
-  await kafkaJars('all')
+  await kafkaJars()
   const has = (file: string) => () => succeeds('test', ['-e', file])
   await systemPackages([
     {
@@ -271,13 +271,9 @@ export async function build(source: string, flags: readonly string[] = []): Prom
  * does not compile with Kafka 4. No test here needs it, and `make` skips classes that exist.
  */
 async function compileProducer(directory: string): Promise<void> {
-  await runOrThrow(
-    'javac',
-    ['-cp', await kafkaJars('all'), 'TransactionProducerCli.java', 'IncrementalRebalanceCli.java'],
-    {
-      cwd: directory,
-      timeoutMs: 300_000,
-    },
-  )
+  await runOrThrow('javac', ['-cp', await kafkaJars(), 'TransactionProducerCli.java', 'IncrementalRebalanceCli.java'], {
+    cwd: directory,
+    timeoutMs: 300_000,
+  })
   writeFileSync(join(directory, 'Murmur2Cli.class'), '')
 }

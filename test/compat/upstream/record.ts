@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { compatDirectory, projectDirectory } from '../broker.js'
+import { compatDirectory, oracleVersion, projectDirectory } from '../broker.js'
 
 /** The outcome of a test case. */
 export type Outcome = 'pass' | 'fail' | 'skip'
@@ -164,11 +164,4 @@ export function brokerName(kind: BrokerKind): string {
   if (kind === 'kafka') return `Apache Kafka ${oracleVersion()}`
   const { version } = JSON.parse(readFileSync(join(projectDirectory, 'package.json'), 'utf8')) as { version: string }
   return `Ottla ${version}`
-}
-
-export function oracleVersion(): string {
-  const pom = readFileSync(join(compatDirectory, 'oracle', 'pom-core.xml'), 'utf8')
-  const version = /<artifactId>kafka_[\d.]+<\/artifactId><version>([^<]+)<\/version>/.exec(pom)?.[1]
-  if (version === undefined) throw new Error('oracle/pom-core.xml does not contain the version of Kafka')
-  return version
 }

@@ -4,8 +4,9 @@ import { fileURLToPath } from 'node:url'
 import { logPath } from '../../../harness/folders.js'
 import { Program } from '../../../harness/program.js'
 import { compatDirectory } from '../../broker.js'
-import { confluentPython } from '../../suites/confluent.js'
+import { pythonPackages } from '../../cache.js'
 import { kafkajsPackages } from '../../suites/kafkajs.js'
+import { versions } from '../../versions.js'
 import type { ClientEvent, ClientSetup, Command, Reply } from './commands.js'
 
 export const LIBRARIES = ['kafkajs', 'librdkafka'] as const
@@ -21,7 +22,8 @@ export interface InstalledLibraries {
 }
 
 export async function installLibraries(): Promise<InstalledLibraries> {
-  return { packages: await kafkajsPackages(), python: await confluentPython() }
+  const python = await pythonPackages('confluent', { 'confluent-kafka': versions.recordedConfluentKafka })
+  return { packages: await kafkajsPackages(), python }
 }
 
 /** A process with a default producer, an idempotent producer and a group consumer of one library. */

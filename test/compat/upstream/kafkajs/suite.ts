@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { delimiter, join, relative } from 'node:path'
 import { describeEnd, run } from '../../../harness/process.js'
 import { compatDirectory, oracleScript } from '../../broker.js'
-import { javaPackages } from '../../cache.js'
+import { requireJava } from '../../cache.js'
 import { saslOptions, unsignedTokensOption } from '../../jaas.js'
 import { AUTHORIZER } from '../../node-group.js'
 import type { Outcome } from '../record.js'
@@ -56,7 +56,7 @@ async function install(directory: string | undefined): Promise<InstalledSuite | 
   if (directory === undefined) return 'its npm package has no tests: --suite-dir kafkajs=FOLDER names a checkout'
   const jest = join(directory, 'node_modules', '.bin', 'jest')
   if (!existsSync(jest)) return `${jest} is not there: install the development dependencies of the checkout`
-  await javaPackages()
+  await requireJava()
   const { version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as { version: string }
   const units = readdirSync(join(directory, 'src'), { recursive: true, encoding: 'utf8' })
     .filter(file => file.endsWith('.spec.js'))

@@ -174,8 +174,7 @@ async function startSecond(folder: string): Promise<ChildProcess> {
   ]
   writeFileSync(file, `${lines.join('\n')}\n`)
   execFileSync('bash', [oracle, 'tool', 'storage', 'format', '-t', CLUSTER_ID, '-c', file])
-  const env = { ...process.env, KAFKA: 'core' }
-  const second = spawn('bash', [oracle, 'java', 'kafka.Kafka', file], { env, stdio: 'ignore' })
+  const second = spawn('bash', [oracle, 'java', 'kafka.Kafka', file], { stdio: 'ignore' })
   await askAgain(
     () => askAddress(address, Metadata, { topics: [], allowAutoTopicCreation: false }),
     ({ brokers }) => brokers.length === 2,
