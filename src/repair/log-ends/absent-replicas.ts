@@ -170,7 +170,7 @@ export class AbsentReplicas implements MetadataSubscriber {
 
   #onChanged(): void {
     this.#named = new Set([...this.#absences.values()].flatMap(({ brokers }) => brokers.map(({ id }) => id)))
-    this.#stored &&= new Set([...this.#stored, ...this.#named])
+    this.#stored &&= this.#stored.union(this.#named)
     this.#isDirty = true
     if (!this.#isSaving) void this.#save()
   }

@@ -173,7 +173,7 @@ export function beginDeletion(turn: GroupTurn, groupId: string, topics: readonly
   const rest = withoutTopics(group.partitions, new Set([...toDelete.keys(), ...former.map(([id]) => id)]))
   writePartitions(turn, group, {
     ...rest,
-    deleting: new Set([...rest.deleting, ...toDelete.keys()]),
+    deleting: rest.deleting.union(toDelete),
     awaited: awaitedWithout(group, toDelete),
   })
   return toDelete
