@@ -18,4 +18,4 @@ jobs:
     uses: ./.github/workflows/part.yml
     with:
       part: ${{ matrix.part }}
-      flags: --long --new-seeds
+      flags: --long

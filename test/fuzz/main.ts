@@ -14,6 +14,7 @@ import { SteadyClient } from './steady-client.js'
 
 const FLAGS = {
   frames: number('the number of mutated frames', 1_000_000),
+  minutes: number('send frames for this long, instead of a number of them'),
   conversations: number('the number of conversations with group coordinators', 1000),
   only: text('PATTERN', 'only mutate the requests whose names match', ''),
   seed: number('chooses the mutations (default: random)'),
@@ -40,7 +41,7 @@ let connections = 0
 let closedByBroker = 0
 
 /** Sends frames on one connection until the broker closes it or its share is sent. Some connections never read. */
-function attack(port: number, random: SeededRandom, vectors: RequestVector[], framesWanted: number): Promise<void> {
+function attack(port: number, random: SeededRandom, vectors: RequestVector[], wantsMore: () => boolean): Promise<void> {
   return new Promise(resolve => {
     const socket: Socket = connect({ port, host: '127.0.0.1' })
     const share = 1 + random.below(FRAMES_A_CONNECTION_MAX)
@@ -54,7 +55,7 @@ function attack(port: number, random: SeededRandom, vectors: RequestVector[], fr
     })
     if (random.below(10) > 0) socket.resume()
     const more = (): void => {
-      while (!socket.destroyed && mine < share && sent < framesWanted) {
+      while (!socket.destroyed && mine < share && wantsMore()) {
         const frames: Buffer[] = []
         for (let i = 0; i < FRAMES_A_WRITE && mine < share; i++, mine++) frames.push(makeFrame(random, vectors))
         sent += frames.length
@@ -126,10 +127,12 @@ async function sendFrames(context: SuiteContext, seed: number, flags: FlagValues
   const [random, vectors] = [new SeededRandom(seed), readVectors(new RegExp(flags.only))]
   const broker = await startBroker(context, temporaryFolder(context, 'fuzz'))
   const client = await SteadyClient.start(broker.port)
+  const endsAt = performance.now() + (flags.minutes ?? 0) * 60_000
+  const wantsMore = () => (flags.minutes === undefined ? sent < flags.frames : performance.now() < endsAt)
   let peakMib = 0
   const attackUntilEnough = async () => {
-    while (sent < flags.frames && broker.isRunning) {
-      await attack(broker.port, random, vectors, flags.frames)
+    while (wantsMore() && broker.isRunning) {
+      await attack(broker.port, random, vectors, wantsMore)
       peakMib = Math.max(peakMib, broker.isRunning ? broker.program.residentMib() : 0)
     }
   }
@@ -159,7 +162,7 @@ while a well-behaved client keeps working.`,
   flags: FLAGS,
   run: async (context, { flags }) => {
     const seed = flags.seed ?? testSeed()
-    console.log(`seed ${seed}, ${flags.frames} frames`)
+    console.log(`seed ${seed}`)
     await part(context, 'groups', context => converse(context, seed, flags.conversations))
     await part(context, 'frames', context => sendFrames(context, seed, flags))
   },

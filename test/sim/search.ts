@@ -14,6 +14,7 @@ const SEARCH_FLAGS = {
   seed: number('the first seed (default 1; a mutant has its own)'),
   from: number('the same as --seed'),
   runs: number('the number of seeds (default 1; a mutant gets more)'),
+  minutes: number('after these seeds, take more until this much CPU time is used', 0),
   mutants: toggle('put bugs into a copy of the code, and check that each is found'),
   only: text('TEXT', 'only try the mutants whose name contains TEXT', ''),
   every: number('only take every Nth seed or mutant', 1),
@@ -74,17 +75,23 @@ export function runSimulator<Declared extends Flags, Run extends { readonly seed
     flags: { ...SEARCH_FLAGS, ...simulator.flags },
     run: async (context, selection) => {
       const flags = selection.flags as SearchFlags & FlagValues<Declared>
-      const { seed, from, runs = 1, every } = flags as SearchFlags
+      const { seed, from, runs = 1, every, minutes } = flags as SearchFlags
       if (![seed ?? from ?? 1, runs, every].every(Number.isInteger) || runs < 1 || every < 1) {
         throw new UsageError('--seed, --from, --runs and --every take whole numbers')
       }
-      tuneV8(flags.until === undefined && runs / every >= LONG_SEARCH_RUNS)
+      tuneV8(flags.until === undefined && (minutes > 0 || runs / every >= LONG_SEARCH_RUNS))
       const repeat = (only: string) => `${command} --mutants${spell({ only })}`
       if (flags.mutants) return checkMutants(context, repeat, chooseMutants(simulator, flags), simulator.sharedEdits)
-      const drawn = Array.from({ length: runs }, (_, at) => simulator.runOf((seed ?? from ?? 1) + at, flags))
-      return checkSeeds(context, simulator, takeEvery(drawn, every), flags)
+      const drawn = seedsOf(flags).map(seed => simulator.runOf(seed, flags))
+      return checkSeeds(context, simulator, drawn, flags)
     },
   })(command, process.argv.slice(2))
+}
+
+/** Yields the seeds of a search. Its time is CPU time, so that it does the same work beside other programs. */
+function* seedsOf({ seed, from, runs = 1, every, minutes }: SearchFlags): Generator<number> {
+  const hasTime = () => Object.values(process.cpuUsage()).reduce((a, b) => a + b) < minutes * 60e6
+  for (let at = 0; at < runs || hasTime(); at += every) yield (seed ?? from ?? 1) + at
 }
 
 /**
@@ -110,11 +117,13 @@ function chooseMutants({ mutants }: { readonly mutants: readonly SimMutant[] }, 
 async function checkSeeds<Declared extends Flags, Run extends { readonly seed: number }>(
   context: SuiteContext,
   simulator: Simulator<Declared, Run>,
-  runs: readonly Run[],
+  runs: Iterable<Run>,
   flags: SearchFlags & FlagValues<Declared>,
 ): Promise<void> {
   const totals = new Map<string, number>()
+  let count = 0
   for (const run of runs) {
+    count++
     const startedAt = performance.now()
     const result = await simulator.run(run, flags, flags.trace ? console.log : null)
     for (const [what, times] of result.counts) totals.set(what, (totals.get(what) ?? 0) + times)
@@ -134,8 +143,8 @@ async function checkSeeds<Declared extends Flags, Run extends { readonly seed: n
   }
 
   const counted = [...totals.keys()].sort().map(what => `${String(totals.get(what)).padStart(11)}  ${what}`)
-  console.log(['', ...counted, ...(simulator.summarize?.(runs.length, totals) ?? [])].join('\n'))
-  const expected = simulator.expected?.(runs.length, flags) ?? []
+  console.log(['', ...counted, ...(simulator.summarize?.(count, totals) ?? [])].join('\n'))
+  const expected = simulator.expected?.(count, flags) ?? []
   if (expected.length === 0) return
   await check(context, 'all expected events occur', () => {
     const missing = expected.filter(what => !totals.get(what))

@@ -2,16 +2,20 @@
 import { createHash, randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
-import { describeFlags, describeList, number, parseFlags, toggle, UsageError } from '../flags.js'
+import { describeFlags, describeList, number, parseFlags, text, toggle, UsageError } from '../flags.js'
+import { cacheDirectory } from '../folders.js'
 import { run } from '../process.js'
 import { PARTS } from '../suites.js'
 import { Journal } from './journal.js'
 import { Run } from './run.js'
-import { stepsOf } from './steps.js'
+import { stepsOf, suitesGuarding } from './steps.js'
+import { Turns } from './turns.js'
 
 const FLAGS = {
-  long: toggle('run the suites in full; the tests with random input get new seeds'),
-  'new-seeds': toggle('give the simulators, chaos and the soak a random seed'),
+  since: text('REV', 'run the suites that guard the files that differ from REV, also uncommitted ones'),
+  long: toggle('run the long forms too, with new seeds'),
+  minutes: number('how long the whole long run may take; what runs each time takes about 60', 115),
+  'new-seeds': toggle('use new seeds without --long'),
   resume: toggle('leave out the commands that passed when they last ran'),
   cores: number('how many cores the suites share', availableParallelism()),
   'no-pull': toggle('do not pull the base image for the long form of the suite docker'),
@@ -21,7 +25,9 @@ const FLAGS = {
 
 const USAGE = `.ci/run [options] [PART | SUITE]...
 
-Runs all that a change must pass, in the short form. test/harness/suites.ts has the table of suites.
+Without arguments, runs the gate: all that each change must pass. With --long alone, runs what the gate leaves out:
+all short forms, all mutants, new seeds, and then as many long forms as fit, in turns. With names or --since, runs
+only these suites. test/harness/suites.ts has the table of suites.
 
 ${describeList(Object.entries(PARTS).map(([part, rows]) => [part, Object.keys(rows).join(' ')]))}
 
@@ -31,7 +37,7 @@ ${describeFlags(FLAGS)}`
  * A command that runs longer than this counts as hung.
  * The limit allows for installations when the caches are empty.
  */
-const TIMEOUT_MINUTES = { short: 40, long: 150 }
+const TIMEOUT_MINUTES = { short: 40, long: 60 }
 
 async function main(): Promise<number> {
   const { flags, operands } = parseFlags(FLAGS, process.argv.slice(2), true)
@@ -40,17 +46,40 @@ async function main(): Promise<number> {
 
   const form = flags.long ? 'long' : 'short'
   const folder = resolve('.cache', 'ci', form)
-  const journal = new Journal(join(folder, 'passed.json'), flags['new-seeds'] ? randomInt(2 ** 30) : 1, flags.resume)
-  const steps = stepsOf({ names: operands, isLong: flags.long, seed: journal.seed, mayPull: !flags['no-pull'] })
-  if (flags.list) return print(describeList(steps.map(({ name, command }) => [name, command])))
+  const hasNewSeeds = flags.long || flags['new-seeds']
+  const journal = new Journal(join(folder, 'passed.json'), hasNewSeeds ? randomInt(2 ** 30) : 1, flags.resume)
+  const changed = flags.since === undefined ? undefined : await filesChangedSince(flags.since)
+  const steps = stepsOf({
+    names: operands,
+    changed,
+    isLong: flags.long,
+    seed: journal.seed,
+    hasNewSeeds,
+    mayPull: !flags['no-pull'],
+  })
+  const withLongForms = suitesGuarding(changed ?? []).filter(({ long, inTurn }) => !flags.long && (long ?? inTurn))
+  if (withLongForms.length > 0)
+    print(`--long adds more of these suites: ${withLongForms.map(({ name }) => name).join(' ')}`)
+  if (steps.length === 0) return print(`Beyond the gate, nothing has to run for the ${changed?.length} changed files.`)
+  if (flags.list)
+    return print(describeList(steps.map(step => [step.name, `${step.command}${step.takesTurns ? '  (in turn)' : ''}`])))
 
   if (!flags.resume) journal.forget(steps.map(({ command }) => command))
   const version = await describeCheckout()
   const timeoutMs = TIMEOUT_MINUTES[form] * 60_000
   print(`${steps.length} commands on ${flags.cores} cores. Their output and logs are in ${folder}`)
-  const suites = new Run(steps, { cores: flags.cores, folder, timeoutMs, journal, version, print })
+  const [limitMs, turns] = [flags.minutes * 60_000, new Turns(join(cacheDirectory, 'turns.json'))]
+  const suites = new Run(steps, { cores: flags.cores, folder, timeoutMs, limitMs, turns, journal, version, print })
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => suites.interrupt())
   return await suites.complete()
+}
+
+/** Returns the files that this branch and its working tree have changed since they left `revision`. */
+async function filesChangedSince(revision: string): Promise<string[]> {
+  const changed = await run('git', ['diff', '--name-only', '--no-renames', '-z', '--merge-base', revision, '--'])
+  if (changed.code !== 0) throw new UsageError(`--since ${revision}: ${changed.stderr.trim()}`)
+  const added = await run('git', ['ls-files', '--others', '--exclude-standard', '-z'])
+  return `${changed.stdout}${added.stdout}`.split('\0').filter(Boolean)
 }
 
 async function describeCheckout(): Promise<string> {

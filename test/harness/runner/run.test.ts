@@ -7,18 +7,22 @@ import { until } from '../../support/wait.js'
 import { Journal } from './journal.js'
 import { Run } from './run.js'
 import type { Step } from './steps.js'
+import { Turns } from './turns.js'
 
 function stepOf(name: string, script: string, more: Partial<Step> = {}): Step {
-  return { name, part: 'all', command: `npm run ${name}`, shellLine: `sh -c '${script}'`, load: 'cpu', ...more }
+  const command = `npm run ${name}`
+  const traits = { part: 'all', load: 'cpu', budget: 60, takesTurns: false } as const
+  return { name, command, id: command, shellLine: `sh -c '${script}'`, ...traits, ...more }
 }
 
 function setUp(t: TestContext) {
   const folder = scratchFolder(t)
-  const start = (steps: readonly Step[], { resumes = false, timeoutMs = 60_000 } = {}) => {
+  const start = (steps: readonly Step[], { resumes = false, timeoutMs = 60_000, limitMs = 0 } = {}) => {
     const lines: string[] = []
     const journal = new Journal(join(folder, 'passed.json'), 1, resumes)
     if (!resumes) journal.forget(steps.map(({ command }) => command))
-    const run = new Run(steps, { cores: 2, folder, timeoutMs, journal, version: 'v', print: line => lines.push(line) })
+    const settings = { cores: 2, folder, timeoutMs, limitMs, journal, turns: new Turns(join(folder, 'turns.json')) }
+    const run = new Run(steps, { ...settings, version: 'v', print: line => lines.push(line) })
     return Object.assign(
       run.complete().then(status => ({ status, text: lines.join('\n') })),
       { run },
@@ -47,6 +51,25 @@ test('a failed suite shows its output and its command, the others still run, and
   assert.equal(readFileSync(join(folder, 'runs'), 'utf8'), 'x\nx\n')
   assert.match(again.text, /over budget: good/)
   assert.equal(again.status, 0)
+})
+
+test('a run names the commands that it had no time for, and the next one begins with them', async t => {
+  const { folder, start } = setUp(t)
+  const inTurn = (name: string, script = 'true') => stepOf(name, script, { takesTurns: true, budget: 1000 })
+  const steps = [stepOf('always', 'true'), inTurn('a'), inTurn('b'), inTurn('bad', 'false')]
+  const withoutTime = await start(steps, { limitMs: 999_000 })
+  assert.equal(withoutTime.status, 0)
+  assert.match(withoutTime.text, /These 3 commands were left out .*\n {2}npm run a\n {2}npm run b\n {2}npm run bad\n/)
+  assert.match(withoutTime.text, /commands: 1 passed, 0 failed$/)
+
+  // Only two budgets fit at first. The third command gets the time that they have not used.
+  const withTime = await start(steps, { limitMs: 1_100_000 })
+  assert.equal(withTime.status, 1)
+  assert.doesNotMatch(withTime.text, /left out/)
+  assert.match(withTime.text, /commands: 3 passed, 1 failed$/)
+
+  const next = new Turns(join(folder, 'turns.json')).inOrder([inTurn('a'), inTurn('bad'), inTurn('b')], 1)
+  assert.equal(next[0]!.name, 'bad')
 })
 
 test('the line of a suite that could not run on this machine says so', async t => {

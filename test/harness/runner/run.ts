@@ -4,6 +4,7 @@ import type { Journal } from './journal.js'
 import { RunningStep, type StepResult, type Times } from './running-step.js'
 import { inStartOrder, nextJob } from './schedule.js'
 import type { Step } from './steps.js'
+import { stepsThatFit, type Turns } from './turns.js'
 
 /** Only this many lines at the end of the output are shown, because the failed checks are listed there. */
 const OUTPUT_LINES_SHOWN = 300
@@ -16,13 +17,19 @@ export interface RunSettings {
   readonly folder: string
   /** A step that takes longer than this counts as hung. */
   readonly timeoutMs: number
+  /** A step that takes turns starts only if its budget ends within this time from the start of the run. */
+  readonly limitMs: number
+  readonly turns: Turns
   readonly journal: Journal
   /** The version of the checkout. */
   readonly version: string
   readonly print: (line: string) => void
 }
 
-/** One run of the steps. If a step with the load 'first' fails, the run ends. Other failures do not stop the run. */
+/**
+ * One run of the steps. Those that take turns get the time that the others leave. If a step with the load 'first' fails,
+ * the run ends. Other failures do not stop the run.
+ */
 export class Run {
   readonly #steps: readonly Step[]
   readonly #settings: RunSettings
@@ -41,7 +48,7 @@ export class Run {
 
   /** Resolves with the exit status. */
   async complete(): Promise<number> {
-    const { cores, journal, version, print } = this.#settings
+    const { cores, journal, turns, version, print } = this.#settings
     for (const step of this.#steps) {
       const earlier = journal.passed(step.command)
       if (earlier === undefined) continue
@@ -50,13 +57,38 @@ export class Run {
       print(this.#line('ok', step, earlier, `${earlier.summary} (${when})`))
     }
 
-    this.#waiting = inStartOrder(this.#steps.filter(step => !this.#passed.has(step)))
-    while (this.#waiting.length > 0 || this.#running.size > 0) {
-      const step = nextJob(this.#waiting, [...this.#running.keys()], cores)
-      if (step !== undefined) this.#start(step)
-      else await this.#finishOne()
+    const open = this.#steps.filter(step => !this.#passed.has(step))
+    await this.#runAll(open.filter(step => !step.takesTurns))
+
+    // Most steps end before their budget, so choose again until no more fit.
+    const inTurn = turns.inOrder(
+      open.filter(step => step.takesTurns),
+      journal.seed,
+    )
+    while (!this.#isInterrupted) {
+      const fitting = stepsThatFit(
+        inTurn.filter(step => !this.#results.has(step)),
+        this.#secondsLeft(),
+        cores,
+      )
+      if (fitting.length === 0) break
+      await this.#runAll(fitting)
     }
     return this.#summarize()
+  }
+
+  async #runAll(steps: readonly Step[]): Promise<void> {
+    this.#waiting = inStartOrder(steps)
+    while (this.#waiting.length > 0 || this.#running.size > 0) {
+      const step = nextJob(this.#waiting, [...this.#running.keys()], this.#settings.cores)
+      if (step !== undefined) this.#start(step)
+      else await this.#finishOne()
+      this.#waiting = this.#waiting.filter(({ takesTurns, budget }) => !takesTurns || budget <= this.#secondsLeft())
+    }
+  }
+
+  #secondsLeft(): number {
+    return (this.#settings.limitMs - (performance.now() - this.#startedAt)) / 1000
   }
 
   /** Ends the running steps, and starts no more. */
@@ -74,7 +106,7 @@ export class Run {
   }
 
   async #finishOne(): Promise<void> {
-    const { journal, version, print } = this.#settings
+    const { journal, turns, version, print } = this.#settings
     const ends = [...this.#running].map(async ([step, { result }]) => ({ step, result: await result }))
     const { step, result } = await Promise.race(ends)
     this.#running.delete(step)
@@ -86,6 +118,7 @@ export class Run {
     if (hasPassed) {
       this.#passed.add(step)
       journal.add(step.command, { seconds, cpuSeconds, summary, version })
+      if (step.takesTurns) turns.passed(step, Date.now())
       return
     }
     const shown = output.replace(PASSED_TEST, '').trimEnd().split('\n').slice(-OUTPUT_LINES_SHOWN)
@@ -97,14 +130,21 @@ export class Run {
     const { print, journal, version } = this.#settings
     const results = [...this.#results]
     const failed = results.filter(([, { hasPassed }]) => !hasPassed)
-    const notRun = this.#steps.length - this.#passed.size - failed.length
+    const unfinished = this.#steps.filter(step => !this.#passed.has(step) && !this.#results.has(step))
+    const leftOut = unfinished.filter(step => step.takesTurns)
+    const notRun = unfinished.length - leftOut.length
     print('')
+    if (leftOut.length > 0) {
+      print(`These ${leftOut.length} commands were left out for lack of time. They come first in the next long run:`)
+      print(`${leftOut.map(({ command }) => `  ${command}`).join('\n')}\n`)
+    }
     for (const part of new Set(this.#steps.map(step => step.part))) {
-      const own = this.#steps.filter(step => step.part === part)
-      print(`${part}: ${own.filter(step => this.#passed.has(step)).length} of ${own.length} commands passed`)
+      const own = this.#steps.filter(step => step.part === part && !leftOut.includes(step))
+      if (own.length > 0)
+        print(`${part}: ${own.filter(step => this.#passed.has(step)).length} of ${own.length} commands passed`)
     }
 
-    for (const [{ name, budget = Number.POSITIVE_INFINITY, load }, times] of results) {
+    for (const [{ name, budget, load }, times] of results) {
       const seconds = load === 'background' ? times.cpuSeconds : times.seconds
       if (seconds > budget) print(`over budget: ${name} took ${seconds} s of ${budget} s`)
     }

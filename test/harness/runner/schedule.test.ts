@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { inStartOrder, type Job, nextJob } from './schedule.js'
 
 /** Simulates jobs that take exactly their budget. Whenever jobs start, it records the names of all running jobs. */
-function rounds(cores: number, jobs: Record<string, Job & { budget: number }>): string[] {
+function rounds(cores: number, jobs: Record<string, Job>): string[] {
   let waiting = inStartOrder(Object.entries(jobs).map(([name, job]) => ({ ...job, name, end: 0 })))
   let running: typeof waiting = []
   const seen: string[] = []
