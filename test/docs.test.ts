@@ -106,11 +106,19 @@ test('pages for users name no test suites and no commits', () => {
 })
 
 const MANUAL_WORDS_MAX = 82_000
+const CHANGELOG_WORDS_MAX = 6000
+
+const countWords = (paths: string[]) => paths.flatMap(path => textOf(path).match(/\S+/g) ?? []).length
 
 test('the README and the manual have at most 82,000 words', () => {
   const manual = pages.filter(path => path === 'README.md' || /^docs\/(?!internals\/)/.test(path))
-  const words = manual.flatMap(path => textOf(path).match(/\S+/g) ?? []).length
+  const words = countWords(manual)
   assert.ok(words <= MANUAL_WORDS_MAX, `They have ${words}. Cut what another page, --help or a message already says.`)
+})
+
+test('the changelog has at most 6,000 words', () => {
+  const words = countWords(['CHANGELOG.md'])
+  assert.ok(words <= CHANGELOG_WORDS_MAX, `It has ${words}. Keep the steps of an upgrade, and a few lines per release.`)
 })
 
 /** Matches commands that would download the package `ottla` from npm or PyPI if it is not installed. */
