@@ -66,22 +66,16 @@ function disableBaselineCompiler(): () => void {
 async function runEmbedded(scripts: CompiledScripts): Promise<void> {
   const { startBroker } = scripts.load('library.cjs') as typeof import('../index.js')
   const seed = { topics: { warm: 1 }, records: { warm: ['record'] } }
-  const broker = await startBroker(seed)
-  try {
+  {
+    await using broker = await startBroker(seed)
     await broker.records('warm')
-  } finally {
-    await broker.close()
   }
   // Use the I/O mode of `ottla start`.
   const options = process.platform === 'win32' ? {} : { 'log.dir.io.mode': 'adaptive' }
-  const restarted = await startBroker({ ...seed, options })
-  try {
-    await restarted.stop()
-    await restarted.start()
-    await produceOverTcp(restarted.port)
-  } finally {
-    await restarted.close()
-  }
+  await using restarted = await startBroker({ ...seed, options })
+  await restarted.stop()
+  await restarted.start()
+  await produceOverTcp(restarted.port)
 }
 
 /** Writes a record with the unbundled client, whose code therefore stays out of the cache. */

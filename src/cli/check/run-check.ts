@@ -58,15 +58,11 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
   const parent = flags.stopWithParent ? new ParentWatch(interrupt) : null
   try {
     await interruptible(async signal => {
-      const kafka = await start(flags)
-      try {
-        const records = flags.input === undefined ? undefined : await readInput(kafka, flags)
-        const report = await check(kafka, command, flags, { records, signal, onProgress: line => terminal.note(line) })
-        say(flags.json ? JSON.stringify(report) : `\n${report.text}`)
-        status = STATUSES[report.verdict]
-      } finally {
-        await kafka.close()
-      }
+      await using kafka = await start(flags)
+      const records = flags.input === undefined ? undefined : await readInput(kafka, flags)
+      const report = await check(kafka, command, flags, { records, signal, onProgress: line => terminal.note(line) })
+      say(flags.json ? JSON.stringify(report) : `\n${report.text}`)
+      status = STATUSES[report.verdict]
     })
     return status
   } catch (error) {
