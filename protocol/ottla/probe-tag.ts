@@ -20,11 +20,9 @@ const ProbeAnswerMessage = message({
   versions: '0',
   flexible: '0+',
   fields: {
-    /**
-     * The offset of the receiver's metadata if that shows the sender as fenced; otherwise -1. Versions before 0.28.0
-     * also give it, without `isFenced`, if their controller has taken the leaderships of the demoted sender.
-     */
+    /** The offset of the receiver's metadata if that shows the sender as fenced; otherwise -1. */
     deposedAtOffset: int64,
+    /** True if there is such an offset. Only versions up to 0.31.0 read it: when demoted, they ignore the offset alone. */
     isFenced: bool,
     /** Whether a log directory of the receiver is stalled. */
     isStalled: bool.tagged(0),

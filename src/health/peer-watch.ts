@@ -240,9 +240,8 @@ export class PeerWatch implements MetadataSubscriber {
     const probe = { brokerId: replicas.nodeId, alerts, padding: Buffer.alloc(isPadded ? PADDING_BYTES : 0) }
     try {
       const response = await probes.call(id, DescribeLogDirs, 2, { topics: [], ...PROBE_TAG.write(probe) })
-      const { deposedAtOffset = -1, isFenced = false, isStalled = false } = PROBE_ANSWER_TAG.read(response) ?? {}
-      // An older peer may also mean a demotion (see PROBE_ANSWER_TAG). That is no news once our metadata shows it.
-      const isNews = deposedAtOffset > replicas.image!.offset && (isFenced || replicas.demotedId !== replicas.nodeId)
+      const { deposedAtOffset = -1, isStalled = false } = PROBE_ANSWER_TAG.read(response) ?? {}
+      const isNews = deposedAtOffset > replicas.image!.offset
       health.step({ type: 'probed', id, outcome: isNews ? 'deposed' : isStalled ? 'stalled' : 'answered' })
     } catch (error) {
       health.step({ type: 'probed', id, outcome: isConnectionRefused(error) ? 'refused' : 'failed' })

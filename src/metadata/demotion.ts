@@ -61,12 +61,7 @@ export interface Demotion {
   readonly diskMs: Millis
 }
 
-/** Returns the value of DEMOTION_OPTION. Without `keepsLeaders`, nodes before 0.28.0 would take the leaderships. */
-export function formatDemotion(demotion: Demotion): string {
-  return JSON.stringify({ ...demotion, keepsLeaders: true })
-}
-
-/** Parses the value of DEMOTION_OPTION. Returns null if it is missing or invalid. */
+/** Parses the value of DEMOTION_OPTION, which is a Demotion as JSON. Returns null if it is missing or invalid. */
 export function parseDemotion(text: string | null | undefined): Demotion | null {
   try {
     const { brokerId, brokerEpoch, holdMs, evidence, diskMs } = JSON.parse(text ?? '') as Demotion

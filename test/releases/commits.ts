@@ -36,7 +36,7 @@ export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
 }
 
 /** The oldest version whose nodes may run beside this version's. Older clusters stop, upgrade and start. */
-export const OLDEST_ROLLING_RELEASE = '0.22.0'
+export const OLDEST_ROLLING_RELEASE = '0.28.0'
 
 /** The version before this one. */
 export const PREVIOUS_RELEASE = Object.keys(RELEASE_COMMITS)[0] as string

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hasDefaultMinIsr } from '#src/controller/topics/default-min-isr.js'
-import { DEMOTION_OPTION, describeEvidence, formatDemotion, parseDemotion } from '#src/metadata/demotion.js'
+import { DEMOTION_OPTION, describeEvidence, parseDemotion } from '#src/metadata/demotion.js'
 import { configRecord } from '#src/metadata/image-to-records.js'
 import { growsUntil, hasDynamicMinIsr } from '#src/metadata/replica-marks.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
@@ -26,8 +26,9 @@ test('a stored demotion of 0.21.0 keeps its name and its meaning', () => {
   ])
 })
 
-test('a stored demotion of 0.22.0 is read, and written in the form in which that version moves no leader', () => {
-  assert.equal(formatDemotion(parseDemotion(OF_0_22)!), OF_0_22)
+test('a stored demotion of 0.22.0 to 0.31.0 is read without its field keepsLeaders', () => {
+  const { keepsLeaders, ...demotion } = JSON.parse(OF_0_22)
+  assert.deepEqual(parseDemotion(OF_0_22), demotion)
 })
 
 const TOPIC_ID = 'MkU3OEVBNTcwNTJENDM2Qg'

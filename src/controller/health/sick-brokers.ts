@@ -6,7 +6,6 @@ import {
   type Demotion,
   demotionIn,
   describeEvidence,
-  formatDemotion,
   sickTimeoutOf,
   storedDemotionText,
 } from '../../metadata/demotion.js'
@@ -90,7 +89,7 @@ export class SickBrokers {
       notes.push({ level: 'info', brokerId: lastId, message: `broker ${lastId} is readmitted: ${whyReadmitted}` })
     }
 
-    const state = configRecord(ResourceType.BROKER, '', DEMOTION_OPTION, next && formatDemotion(next))
+    const state = configRecord(ResourceType.BROKER, '', DEMOTION_OPTION, next && JSON.stringify(next))
     if (next === null) return { records: [state], response: undefined, notes }
 
     const { brokerId } = next

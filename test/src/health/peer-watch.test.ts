@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
+import { DescribeLogDirs } from '#protocol/messages/describe-log-dirs.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
@@ -10,6 +11,7 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
 import { ShareGroupHeartbeat } from '#protocol/messages/share-group-heartbeat.js'
+import { PROBE_ANSWER_TAG, PROBE_TAG } from '#protocol/ottla/probe-tag.js'
 import { TRANSACTION_TOPIC } from '#src/controller/internal-topics.js'
 import { CommitWaits } from '#src/health/commit-waits.js'
 import { demotionIn } from '#src/metadata/demotion.js'
@@ -279,6 +281,18 @@ test('a leader that gets no metadata learns from a peer that it is fenced, and c
   await depose()
   await cluster.until(() => consumer.transport.isDestroyed, 2000)
   assert.equal(cluster.state('t'), '1: 1,3')
+})
+
+test('the answer to the probe of a fenced broker has isFenced, which versions up to 0.31.0 need', async t => {
+  const { cluster, depose } = await begin(t)
+  const isFenced = async () => {
+    const probe = PROBE_TAG.write({ brokerId: 2, alerts: false, padding: Buffer.alloc(0) })
+    return PROBE_ANSWER_TAG.read(await cluster.ask(1, [DescribeLogDirs, 2], { topics: [], ...probe }))!.isFenced
+  }
+  assert.equal(await isFenced(), false)
+  await depose()
+  await cluster.clock.advance(500)
+  assert.equal(await isFenced(), true)
 })
 
 for (const fault of ['stalled', 'isolated'] as const) {
