@@ -6,7 +6,7 @@ import { buildBatch } from '#protocol/records/build.js'
 import { loadCompression } from '#protocol/records/compression/compression.js'
 import { writeCertificates } from '#src/cli/certificates.js'
 import { choices } from '../harness/flags.js'
-import { findOrBuild } from './against/build.js'
+import { findOrBuild } from '../releases/builds.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from './alternate.js'
 import { type Discardable, discardAtEnd, type Kind, kafka, ottla, ottlaOf, start } from './brokers.js'
 import { prepareTopics } from './cluster/main.js'
@@ -86,7 +86,7 @@ export async function busyBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('busy', ABOUT, FLAGS, args)
   const setups = values.setups ?? SETUP_NAMES
   const folder = temporaryFolder()
-  const earlierMain = values.beside && (await findOrBuild(values.beside, folder)).main
+  const earlierMain = values.beside && (await findOrBuild(values.beside)).main
   const earlier = earlierMain === undefined ? [] : [ottlaOf('Earlier', earlierMain, ottla.port + 50)]
   const setting = {
     ...values,

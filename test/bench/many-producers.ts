@@ -6,8 +6,8 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { number } from '../harness/flags.js'
-import { kindsBeside } from './against/build.js'
 import { rotate, warmUp } from './alternate.js'
+import { kindsBeside } from './beside.js'
 import { discard, kafka, ottla, type Running, start } from './brokers.js'
 import { BESIDE, positive, readFlags, roundsFlag, SKIP_KAFKA } from './flags.js'
 import { describeRounds } from './page.js'
@@ -67,7 +67,7 @@ export async function rollingBench(args: readonly string[]): Promise<void> {
   requireFreeSpace(mib)
   const folder = temporaryFolder()
   const load = compileLoad(folder)
-  const kinds = [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...(await kindsBeside(values.beside, folder))]
+  const kinds = [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...(await kindsBeside(values.beside))]
   const work = workOf('full speed', ['--mib', String(mib)], [rate, perCpu, p99], values['segment-mib'])
 
   const measured = new Measurements({ listsRounds: true })

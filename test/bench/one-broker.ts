@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { toggle } from '../harness/flags.js'
-import { kindsBeside } from './against/build.js'
 import { alternate, byName, describeTiming, type Timing, turns, warmUp } from './alternate.js'
+import { kindsBeside } from './beside.js'
 import { DEFAULT_SYNCS, discardAtEnd, floorOf, type Kind, kafka, ottla, type Running, start } from './brokers.js'
 import { CATCH_UP_WORKS } from './catch-up.js'
 import { EVENT_WORKS } from './events.js'
@@ -54,7 +54,7 @@ export async function brokerBench(args: readonly string[]): Promise<void> {
     ...values,
     warmSeconds: values.warm,
     runInSeconds: values['run-in'],
-    kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor, ...(await kindsBeside(values.beside, folder))],
+    kinds: [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...floor, ...(await kindsBeside(values.beside))],
     folder,
     load: compileLoad(folder),
     isAlone: values.alone,

@@ -7,8 +7,8 @@ import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { writeCertificates } from '#src/cli/certificates.js'
 import type { Peer } from '#src/peers/peer.js'
 import { connectTo } from '../support/cluster-client.js'
-import { kindsBeside } from './against/build.js'
 import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
+import { kindsBeside } from './beside.js'
 import {
   discardAtEnd,
   type Kind,
@@ -99,7 +99,7 @@ export async function securityBench(args: readonly string[]): Promise<void> {
     load: compileSecureLoad(folder),
   }
   const works = AGAINST_KAFKA.filter(isWanted)
-  const kinds = [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...(await kindsBeside(values.beside, folder))]
+  const kinds = [ottla, ...(values['skip-kafka'] ? [] : [kafka]), ...(await kindsBeside(values.beside))]
   const compared = await kafkaRows(setting, kinds, works)
   publishRows('security', compared, `${describeTiming(setting)} with each work`, works.length === AGAINST_KAFKA.length)
   const rows: Row[] = []

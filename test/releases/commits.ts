@@ -40,8 +40,3 @@ export const OLDEST_ROLLING_RELEASE = '0.28.0'
 
 /** The version before this one. */
 export const PREVIOUS_RELEASE = Object.keys(RELEASE_COMMITS)[0] as string
-
-/** Converts the name of a release, or any revision of Git, to an argument for `git rev-parse`. */
-export function toGitCommit(revision: string): string {
-  return `${RELEASE_COMMITS[revision] ?? revision}^{commit}`
-}

@@ -1,4 +1,5 @@
 import { number, text, toggle } from '../../harness/flags.js'
+import { findOrBuild } from '../../releases/builds.js'
 import { ioModeOf } from '../../support/disks/io-modes.js'
 import { GENERATED_BUSY_WORK } from '../busy.js'
 import { CATCH_UP_WORKS } from '../catch-up.js'
@@ -6,7 +7,6 @@ import { EVENT_WORKS, GENERATED_WORKS } from '../events.js'
 import { EXCEPT, ONLY, readFlags } from '../flags.js'
 import { compileLoad, temporaryFolder } from '../table.js'
 import { isSelected, WORKS } from '../works.js'
-import { findOrBuild } from './build.js'
 import { brokerGroup, clusterGroup, type Group, type Setting, startGroup } from './groups.js'
 import { Results } from './results.js'
 
@@ -72,7 +72,7 @@ export async function compareWithCommit(args: readonly string[]): Promise<void> 
     throw new Error('--rounds, --seconds and --minutes need positive numbers')
   const modes = [...new Set(values.modes?.split(',').map(ioModeOf))]
   const folder = temporaryFolder()
-  const earlier = await findOrBuild(values.against, folder)
+  const earlier = await findOrBuild(values.against)
   const results = new Results()
   const setting: Setting = {
     ...pace,

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { number, toggle } from '../../harness/flags.js'
-import { findOrBuild } from '../against/build.js'
+import { findOrBuild } from '../../releases/builds.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
 import { DEFAULT_SYNCS, discard, discardAtEnd } from '../brokers.js'
 import { BESIDE, readFlags, turnFlags } from '../flags.js'
@@ -91,7 +91,7 @@ export async function clusterBench(args: readonly string[]): Promise<void> {
     runInSeconds: RUN_IN_SECONDS,
     warmSeconds: values.warm,
     names: NAMES.filter(name => !values[`skip-${name === 'Kafka' ? 'kafka' : 'ottla'}`]),
-    earlierMain: values.beside && (await findOrBuild(values.beside, folder)).main,
+    earlierMain: values.beside && (await findOrBuild(values.beside)).main,
     hasFloor: values.floor,
     isAlone: values.alone,
     isWanted: name => isSelected(name, values) && !(values.floor && !name.startsWith('produce')),

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { findOrBuild } from '../against/build.js'
+import { findOrBuild } from '../../releases/builds.js'
 import { discard } from '../brokers.js'
 import { CpuMeter } from '../cluster/cpu-meter.js'
 import { type Cluster, type Name, portsOf, startNodesWith } from '../cluster/nodes.js'
@@ -37,7 +37,7 @@ export async function everydayBench(args: readonly string[]): Promise<void> {
   const load = compileLoad(folder)
   const start = (name: Name, main?: string) => startNodesWith(name, join(folder, name), () => ({}), main)
   const clusters = [start('Ottla'), ...(values['skip-kafka'] ? [] : [start('Kafka')])]
-  if (beside !== undefined) clusters.push(start('Earlier', (await findOrBuild(beside, folder)).main))
+  if (beside !== undefined) clusters.push(start('Earlier', (await findOrBuild(beside)).main))
 
   const rows: Row[] = []
   for (const [library, rates] of RATES.filter(([name]) => isSelected(name, values))) {

@@ -5,7 +5,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { kafkaClasspath } from '../../compat/java.js'
-import type { Version } from '../against/build.js'
+import type { Version } from '../../releases/builds.js'
 import { turns } from '../alternate.js'
 import { OTTLA_NODE, readPeakMib } from '../brokers.js'
 import { describeRounds, publish } from '../page.js'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { choices, number, text } from '../../harness/flags.js'
-import { findOrBuild } from '../against/build.js'
+import { findOrBuild } from '../../releases/builds.js'
 import { readFlags } from '../flags.js'
 import { compileLoad, temporaryFolder } from '../table.js'
 import { measureCopies } from './copy.js'
@@ -40,7 +40,7 @@ export async function mirrorBench(args: readonly string[]): Promise<void> {
         mib,
         rounds,
         warmSeconds: warm,
-        other: beside === undefined ? null : await findOrBuild(beside, temporaryFolder()),
+        other: beside === undefined ? null : await findOrBuild(beside),
       }),
     lag: () => measureLag(load, seconds, false),
     light: () => measureLag(load, seconds, true),

@@ -2,9 +2,9 @@ import { join } from 'node:path'
 import { choices, text, texts } from '../../harness/flags.js'
 import { propertiesOf } from '../../harness/node.js'
 import { runOrThrow } from '../../harness/process.js'
+import { findOrBuild } from '../../releases/builds.js'
 import { CLOUD_VOLUME, SlowDisk } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
-import { findOrBuild } from '../against/build.js'
 import { rotate } from '../alternate.js'
 import {
   DEFAULT_SYNCS,
@@ -135,8 +135,7 @@ type Broker = Measurable & Discardable
 export async function syncedBench(args: readonly string[]): Promise<void> {
   const { values } = readFlags('synced', ABOUT, FLAGS, args)
   const folder = temporaryFolder()
-  const mainOf = async (source?: string) =>
-    source === undefined ? OTTLA_MAIN : (await findOrBuild(source, folder)).main
+  const mainOf = async (source?: string) => (source === undefined ? OTTLA_MAIN : (await findOrBuild(source)).main)
   const mains = new Map<Name, string>([['Ottla', await mainOf(values.build)]])
   if (values.beside !== undefined) mains.set('Earlier', await mainOf(values.beside))
   const names: Name[] = values['skip-kafka'] ? [...mains.keys()] : [...mains.keys(), 'Kafka']

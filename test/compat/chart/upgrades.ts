@@ -1,9 +1,8 @@
 /** Checks of what depends on the objects in the cluster, which `helm template` does not see. */
 import assert from 'node:assert/strict'
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { runOrThrow } from '../../harness/process.js'
-import { OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE, RELEASE_COMMITS } from '../../releases/commits.js'
+import { unpackRevision } from '../../releases/builds.js'
+import { OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE } from '../../releases/commits.js'
 import type { ApiServer } from './api-server.js'
 import { CHART, type Helm, type Manifest, NAMESPACE, only } from './helm.js'
 import { expectNodesStart, settingsIn } from './rendered.js'
@@ -55,9 +54,7 @@ export async function expectReleasesUpgrade(helm: Helm, server: ApiServer, folde
   const upgradeFrom = async (version: string) => {
     const name = `from-${version.replaceAll('.', '-')}`
     const chart = join(folder, name)
-    mkdirSync(chart)
-    await runOrThrow('git', ['archive', '--output', `${chart}.tar`, `${RELEASE_COMMITS[version]}:deploy/helm/ottla`])
-    await runOrThrow('tar', ['-C', chart, '-xf', `${chart}.tar`])
+    await unpackRevision(version, chart, 'deploy/helm/ottla')
     const backup = version === FIRST_CHART ? undefined : { url: 's3://backups' }
     await helm.succeed(['install', name, chart, ...flags, '--values', '-'], { backup })
     const readObjects = async (): Promise<Manifest[]> => {

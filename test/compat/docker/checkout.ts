@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { runOrThrow } from '../../harness/process.js'
 import { Program } from '../../harness/program.js'
-import { toGitCommit } from '../../releases/commits.js'
 import { projectDirectory } from '../broker.js'
 import { condaPackages, succeeds } from '../cache.js'
 import { versions } from '../versions.js'
@@ -43,17 +42,14 @@ export class Checkout {
     this.#env.DOCKER_CONFIG = config
   }
 
-  /** Fills the folder with the files of a release. */
-  async clone(release: string): Promise<void> {
-    await this.#unpack(`git archive '${toGitCommit(release)}'`)
-  }
-
-  /** Replaces the release with the working tree, including uncommitted changes. */
+  /** Replaces the files of a release with the working tree, including uncommitted changes. */
   async pull(): Promise<void> {
     for (const name of readdirSync(this.folder)) {
       if (!OWN_FILES.includes(name)) rmSync(join(this.folder, name), { recursive: true })
     }
-    await this.#unpack('git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T -')
+    const pack = 'git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T -'
+    const script = `set -o pipefail; ${pack} | tar -x -C "$0"`
+    await runOrThrow('bash', ['-c', script, this.folder], { cwd: projectDirectory })
   }
 
   /** Starts a script without `set -e`, because a user's terminal does not stop at a failure either. */
@@ -73,11 +69,6 @@ export class Checkout {
   /** Runs a script and returns its standard output. Throws if it fails. */
   async read(script: string): Promise<string> {
     return (await runOrThrow('bash', ['-ec', script], { cwd: this.folder, env: this.#env })).stdout.trim()
-  }
-
-  async #unpack(archiver: string): Promise<void> {
-    const script = `set -o pipefail; ${archiver} | tar -x -C "$0"`
-    await runOrThrow('bash', ['-c', script, this.folder], { cwd: projectDirectory })
   }
 }
 

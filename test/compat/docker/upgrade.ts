@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { check, part, type SuiteContext, step } from '../../harness/checks.js'
+import { unpackRevision } from '../../releases/builds.js'
 import { OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE } from '../../releases/commits.js'
 import { eventually } from '../../support/wait.js'
 import { projectDirectory } from '../broker.js'
@@ -44,7 +45,7 @@ export async function upgradeChecks(parent: SuiteContext, docker: Docker, base: 
     context.defer(removeTags)
     context.defer(() => docker.docker(['tag', image, IMAGE]))
     const checkout = new Checkout(context, name, docker, base, plugin)
-    await checkout.clone(version)
+    await unpackRevision(version, checkout.folder)
     await cacheBuildStage(docker, base, checkout.folder, version)
     return checkout
   }

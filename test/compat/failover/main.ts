@@ -9,11 +9,11 @@ import { installNetworkTools, runTrial } from '../../bench/sick/trial-process.js
 import { check, inParallel } from '../../harness/checks.js'
 import { type FlagValues, number, text, texts, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
+import { buildRevision } from '../../releases/builds.js'
 import { whyNoSlowDisk } from '../../support/slow/disk.js'
 import { classpathFlags } from '../broker.js'
 import { pythonPackages } from '../cache.js'
 import { compileJava } from '../java.js'
-import { installCommit } from '../lifecycle/earlier-version.js'
 import { loggingKafkaJars } from '../mixed/programs.js'
 import { kafkajsPackages } from '../suites/kafkajs.js'
 import { versions } from '../versions.js'
@@ -143,7 +143,7 @@ count is above Kafka's twice. Needs Linux and root. These fixed scenarios have f
       if (whyNot !== null) return console.log(`SKIPPED ${name}: ${whyNot}`)
       const lines: string[] = []
       const run: Run = async broker => {
-        const earlier = scenario.release === undefined ? undefined : await installCommit(scenario.release)
+        const earlier = scenario.release === undefined ? undefined : (await buildRevision(scenario.release)).main
         const plan = { ...createPlan(scenario, broker, flags, installed), earlier }
         const outcome = await runTrial<Outcome>(new URL('trial.js', import.meta.url), plan)
         assert.ok(outcome !== null, [...lines, `the trial on ${broker} has failed: see ${plan.folder}`].join('\n'))

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { type SuiteContext, step } from '../../harness/checks.js'
+import { buildRevision } from '../../releases/builds.js'
 import { PREVIOUS_RELEASE } from '../../releases/commits.js'
 import { healthy, succeeded } from './changes.js'
 import { adminKcat, startClientPod } from './client-pod.js'
@@ -9,7 +10,7 @@ import { mostPodsDown } from './disruption.js'
 import { checkKeys } from './features.js'
 import { removeInstallation } from './mishaps.js'
 import { deploy, helm, inNamespace, NAME, ottla } from './release.js'
-import { installLastRelease, OTTLA_IMAGE } from './rig/images.js'
+import { OTTLA_IMAGE } from './rig/images.js'
 import { PARTITIONS, TOPIC, Writer } from './writer.js'
 
 export async function checkLastRelease(context: SuiteContext): Promise<void> {
@@ -27,7 +28,7 @@ export async function checkLastRelease(context: SuiteContext): Promise<void> {
   }
 
   await step(context, `the chart of ${PREVIOUS_RELEASE} gives three nodes, and a client writes`, async () => {
-    const chart = join(await installLastRelease(), 'deploy/helm/ottla')
+    const chart = join((await buildRevision(PREVIOUS_RELEASE)).folder, 'deploy/helm/ottla')
     succeeded(await helm(['install', NAME, chart, '--set', `image.repository=${OTTLA_IMAGE.repository}`]))
     await healthy(3)
     secrets = await readSecrets()

@@ -6,13 +6,13 @@ import { number, text, texts, toggle, UsageError } from '../../harness/flags.js'
 import { logPath } from '../../harness/folders.js'
 import type { Kind } from '../../harness/node.js'
 import { defineSuite } from '../../harness/suite.js'
+import { buildRevision } from '../../releases/builds.js'
 import { OLDEST_ROLLING_RELEASE } from '../../releases/commits.js'
 import { clusterPart } from '../mixed/cluster-part.js'
 import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { MixedPlan } from '../mixed/node.js'
 import { CLUSTER_FLAGS, placeOf } from '../mixed/options.js'
 import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
-import { installCommit } from './earlier-version.js'
 import { expectForgeriesFound, expectNoErrorsLogged, restartAll, verifyRecords } from './ending.js'
 import { verifyWithTools } from './kafka-tools.js'
 import { Load } from './load.js'
@@ -37,7 +37,7 @@ acks=all and in transactions. Prints the longest pause of a writer for each step
   },
   async run(parent, { flags }) {
     const kind = flags.kafka ? 'kafka' : 'ottla'
-    const earlier = flags.kafka || flags['no-upgrade'] ? null : await installCommit(flags.from)
+    const earlier = flags.kafka || flags['no-upgrade'] ? null : (await buildRevision(flags.from)).main
     const all = flags.kafka ? STEPS_FOR_KAFKA : stepsForOttla(earlier)
     const only = flags.only?.split(',') ?? all.map(({ key }) => key)
     const unknown = only.find(name => !all.some(({ key }) => key === name))

@@ -1,8 +1,8 @@
 /** Clusters of released versions get this version node by node, while applications write. */
 import assert from 'node:assert/strict'
 import { expectNoAlarm } from '../../harness/false-alarms.js'
+import { buildRevision } from '../../releases/builds.js'
 import { OLDEST_ROLLING_RELEASE, PREVIOUS_RELEASE } from '../../releases/commits.js'
-import { installCommit } from '../lifecycle/earlier-version.js'
 import { Operator } from './procedures/operator.js'
 import { checkStop, startCluster } from './procedures/situations.js'
 import type { Scenario } from './site.js'
@@ -30,7 +30,7 @@ export const upgradeScenarios: readonly Scenario[] = [OLDEST_ROLLING_RELEASE, PR
   name: `a cluster of ${release} upgrades node by node, rolls back and upgrades again`,
   isLong: true,
   async run(site) {
-    const released = await installCommit(release)
+    const released = (await buildRevision(release)).main
     const operator = await startCluster(new Operator(site), () => {
       for (const node of site.nodes) node.script = released
     })

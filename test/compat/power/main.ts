@@ -4,7 +4,7 @@ import { check, inParallel, part } from '../../harness/checks.js'
 import { MATCH, number, text, texts, toggle } from '../../harness/flags.js'
 import { propertiesOf } from '../../harness/node.js'
 import { defineSuite } from '../../harness/suite.js'
-import { installCommit } from '../lifecycle/earlier-version.js'
+import { buildRevision } from '../../releases/builds.js'
 import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
 import { confluentPython } from '../suites/confluent.js'
 import { LARGE_BYTES } from './activities.js'
@@ -102,7 +102,7 @@ root.`,
 })
 
 async function findProgram(name: string): Promise<string> {
-  return existsSync(name) ? resolve(name) : await installCommit(name)
+  return existsSync(name) ? resolve(name) : (await buildRevision(name)).main
 }
 
 /** Divides the cuts evenly among lives, in which the sizes and the file systems alternate. */

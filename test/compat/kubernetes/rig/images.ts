@@ -1,32 +1,26 @@
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { runOrThrow } from '../../../harness/process.js'
+import { buildRevision } from '../../../releases/builds.js'
 import { PREVIOUS_RELEASE } from '../../../releases/commits.js'
 import { projectDirectory } from '../../broker.js'
 import { assembleImage, type ImageConfig } from '../../image/assemble.js'
-import { installCommit } from '../../lifecycle/earlier-version.js'
 import { filesOf, workers } from './layout.js'
 import { CURL, INIT, KCAT } from './programs.js'
 
 /** Two tags of the same image, so that an upgrade can change the tag. */
 export const OTTLA_IMAGE = { repository: 'localhost/ottla', tag: 'first', nextTag: 'second' } as const
-/** The last release, which is also the tag of its image. */
 export const PAUSE_IMAGE = 'localhost/pause:rig'
 export const DNS_IMAGE = 'localhost/coredns:rig'
 export const CLIENT_IMAGE = 'localhost/client:rig'
-
-/** Returns the folder with the built files of the last release. */
-export async function installLastRelease(): Promise<string> {
-  return join(await installCommit(PREVIOUS_RELEASE), '../../..')
-}
 
 /** Builds all images as archives in the folder of a rig. */
 export async function buildImages(folder: string, programs: string): Promise<void> {
   const { repository, tag, nextTag } = OTTLA_IMAGE
   const { images } = filesOf(folder)
   await buildImage(join(images, 'ottla'), [`${repository}:${tag}`, `${repository}:${nextTag}`], assembleImage)
-  const released = await installLastRelease()
-  const assembleReleased = (root: string) => assembleImage(root, undefined, released)
+  const released = await buildRevision(PREVIOUS_RELEASE)
+  const assembleReleased = (root: string) => assembleImage(root, undefined, released.folder)
   await buildImage(join(images, 'released'), [`${repository}:${PREVIOUS_RELEASE}`], assembleReleased)
   await buildImage(join(images, 'pause'), [PAUSE_IMAGE], onlyProgram(INIT, '-P'))
   await buildImage(join(images, 'dns'), [DNS_IMAGE], onlyProgram(join(programs, 'coredns')))

@@ -3,8 +3,8 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs'
 import { freePort } from '../../../harness/ports.js'
+import { buildRevision } from '../../../releases/builds.js'
 import { PREVIOUS_RELEASE } from '../../../releases/commits.js'
-import { installCommit } from '../../lifecycle/earlier-version.js'
 import type { Site } from '../site.js'
 import { exited } from '../site.js'
 import type { Operator } from './operator.js'
@@ -46,7 +46,7 @@ export const maintenanceProcedures: readonly Procedure[] = [
     sections: ['operations.md: Rolling upgrade and rollback', 'quorum.md: Rolling restart'],
     prepare: operator =>
       startCluster(operator, async ({ nodes }) => {
-        for (const node of nodes) node.script = await installCommit(PREVIOUS_RELEASE)
+        for (const node of nodes) node.script = (await buildRevision(PREVIOUS_RELEASE)).main
       }),
     steps: {
       'check 1': operator => checkStop(operator, 1),
