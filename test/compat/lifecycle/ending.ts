@@ -18,13 +18,6 @@ export async function restartAll(site: Site): Promise<void> {
   assert.notDeepEqual(await site.belowMinIsr(end), [], 'the check of the ISRs notices that')
 }
 
-export async function verifyRecords(site: Site): Promise<string> {
-  const { topics } = (await site.metadata()).image
-  return site.load.verify((topic, partition) => {
-    return topics.partition(topic, partition)!.replicas.map(id => site.cluster.node(id))
-  })
-}
-
 export function expectNoErrorsLogged(site: Site): void {
   assert.deepEqual(site.cluster.nodes.filter(node => existsSync(node.logFile)).flatMap(complaintsOf), [])
 }

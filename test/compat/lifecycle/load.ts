@@ -8,7 +8,7 @@ import { type Replicas, readAll, readTopic } from '../../chaos/finish.js'
 import { GapMeter } from '../../chaos/gaps.js'
 import { type ChaosEvent, valueText } from '../../chaos/history.js'
 import { createTopic } from '../../chaos/scene.js'
-import { PROCESSING, Workload } from '../../chaos/workload.js'
+import { PROCESSING, TOPICS, Workload } from '../../chaos/workload.js'
 import { SeededRandom } from '../../support/random.js'
 import { eventually } from '../../support/wait.js'
 
@@ -65,9 +65,17 @@ export class Load {
   }
 
   /** Resolves when each writer has had an acknowledgement, and each pipeline a commit, after this call. */
-  async untilProgress(): Promise<void> {
+  untilProgress(): Promise<void> {
+    return this.#untilAcknowledged([...this.#writers, ...PROCESSING.map(([group]) => group)])
+  }
+
+  /** Waits only for the writers, because a pipeline of librdkafka may wait for a stopped coordinator to return. */
+  untilWrites(): Promise<void> {
+    return this.#untilAcknowledged(this.#writers)
+  }
+
+  async #untilAcknowledged(names: readonly string[]): Promise<void> {
     const since = performance.now()
-    const names = [...this.#writers, ...PROCESSING.map(([group]) => group)]
     await eventually(async () => {
       const wrong = this.#events.flatMap(event => (event.e === 'wrong' ? [event.what] : []))
       const stuck = names.filter(name => this.#meter.lastOf(name) < since)
@@ -97,6 +105,25 @@ export class Load {
     assert.deepEqual(checker.finish(), [])
     const commits = [...checker.transactionsBy.values()].reduce((sum, count) => sum + count, 0)
     return `${checker.totals.acknowledged} records, ${commits} committed and ${this.#aborts} aborted transactions`
+  }
+
+  /** Reads all replicas while the clients go on. Throws unless each has every record that is acknowledged now, once. */
+  async expectAcknowledged(holders: Replicas['holders']): Promise<void> {
+    const before = [...this.#events]
+    const reads: ChaosEvent[] = []
+    for (const [topic, partitions] of [[BULK_TOPIC, BULK_PARTITIONS] as const, ...TOPICS]) {
+      await readTopic({ client: this.client, holders }, topic, partitions, event => reads.push(event))
+    }
+
+    // The logs grow meanwhile. So each node is judged alone, and later events only say which records it may have.
+    const sends = this.#events.slice(before.length).filter(({ e }) => e === 'writer' || e === 'send')
+    for (const ofNode of Map.groupBy(reads, event => ('r' in event ? event.r : '')).values()) {
+      const violations = checkHistory([...before, ...sends, ...ofNode])
+      assert.deepEqual(
+        violations.filter(({ kind }) => ['lost', 'changed', 'duplicated'].includes(kind)),
+        [],
+      )
+    }
   }
 
   /** The kinds of violations that the checker finds in a changed history. */

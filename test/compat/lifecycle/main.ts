@@ -13,7 +13,7 @@ import { MixedCluster } from '../mixed/mixed-cluster.js'
 import type { MixedPlan } from '../mixed/node.js'
 import { CLUSTER_FLAGS, placeOf } from '../mixed/options.js'
 import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
-import { expectForgeriesFound, expectNoErrorsLogged, restartAll, verifyRecords } from './ending.js'
+import { expectForgeriesFound, expectNoErrorsLogged, restartAll } from './ending.js'
 import { verifyWithTools } from './kafka-tools.js'
 import { Load } from './load.js'
 import { MIN_ISR, Site } from './site.js'
@@ -94,8 +94,8 @@ async function live(site: Site, steps: readonly Step[], context: SuiteContext): 
   for (const { key, name, run } of steps) await step(context, `${key}: ${name}`, () => site.operate(() => run(site)))
   await site.load.stop()
   if (!isKafka) await check(context, 'the cluster restarts without the removed nodes', () => restartAll(site))
-  await check(context, 'all replicas have each record once and in order, and transactions are whole', () =>
-    verifyRecords(site),
+  await check(context, 'all replicas have each record once and in order, and transactions are whole', async () =>
+    site.load.verify(await site.holders()),
   )
   await check(context, 'the checker finds a loss, a duplicate and a partial transaction', async () =>
     expectForgeriesFound(site),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { appendFileSync } from 'node:fs'
 import { Metadata } from '#protocol/messages/metadata.js'
+import type { Replicas } from '../../chaos/finish.js'
 import type { TestNode } from '../../harness/node.js'
 import { describeEnd, type Finished, outputOf, type RunOptions, run } from '../../harness/process.js'
 import { askAddress } from '../../support/cluster-client.js'
@@ -67,6 +68,12 @@ export class Site {
 
   async metadata(): Promise<MetadataLog> {
     return readMetadataLog(await this.cluster.quorumLeader())
+  }
+
+  /** Returns a function that lists the nodes with a replica of a partition. */
+  async holders(): Promise<Replicas['holders']> {
+    const { topics } = (await this.metadata()).image
+    return (topic, partition) => topics.partition(topic, partition)!.replicas.map(id => this.cluster.node(id))
   }
 
   /** The high watermark of the metadata log. */

@@ -3,7 +3,7 @@ import { loseDisk, loseDynamicVoter, loseStaticVoter, replaceDisk } from './disk
 import { cancel, changeFactor, moveBetweenDisks, reassign, reassignSlowly } from './partitions.js'
 import { addVoter, drainAndReturn, remove, removeWithKill } from './shrink.js'
 import type { Site } from './site.js'
-import { restartWithRefusal, rollBackAndForward, upgrade } from './upgrade.js'
+import { restartWithRefusal, rollBack, upgrade, upgradeAgain } from './upgrade.js'
 
 /** An operation of the cluster's life. It may return a remark for the output. */
 export interface Step {
@@ -38,9 +38,8 @@ const SHRINK = [
 export function stepsForOttla(earlier: string | null): readonly Step[] {
   const versions = (program: string) => [
     step('upgrade', 'a rolling upgrade', upgrade),
-    step('rollback', 'a node goes back to the earlier version and forward again', site =>
-      rollBackAndForward(site, program),
-    ),
+    step('rollback', 'all nodes go back to the earlier version', site => rollBack(site, program)),
+    step('upgrade-again', 'a second rolling upgrade, and a scrub', upgradeAgain),
   ]
   return [
     ...(earlier === null ? [SAFE_TO_STOP] : versions(earlier)),

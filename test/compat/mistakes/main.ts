@@ -10,7 +10,6 @@ import { historyScenarios } from './histories.js'
 import { procedureScenarios } from './procedures.js'
 import { setAsideScenarios } from './set-aside.js'
 import { type Scenario, Site } from './site.js'
-import { upgradeScenarios } from './upgrades.js'
 import { wipeScenarios } from './wipes.js'
 
 const LOG_LINES_SHOWN = 25
@@ -23,10 +22,6 @@ const AREAS: Readonly<Record<string, { about: string; scenarios: readonly Scenar
   files: { about: 'files and directories that are missing, unreadable or replaced', scenarios: fileScenarios },
   'set-aside': { about: 'records that a node sets aside', scenarios: setAsideScenarios },
   procedures: { about: 'the procedures of the manual', scenarios: procedureScenarios },
-  upgrades: {
-    about: 'rolling upgrades from the oldest supported release and the previous one',
-    scenarios: upgradeScenarios,
-  },
 }
 
 export const suite = defineSuite({
