@@ -22,7 +22,7 @@ const ProbeAnswerMessage = message({
   fields: {
     /** The offset of the receiver's metadata if that shows the sender as fenced; otherwise -1. */
     deposedAtOffset: int64,
-    /** True if there is such an offset. Only versions up to 0.31.0 read it: when demoted, they ignore the offset alone. */
+    /** True if there is such an offset. Versions up to 0.31.0 need it: without it, a demoted one ignores the offset. */
     isFenced: bool,
     /** Whether a log directory of the receiver is stalled. */
     isStalled: bool.tagged(0),
