@@ -37,6 +37,7 @@ export interface SuiteRow extends Readonly<Partial<Record<Form, Commands>>> {
   readonly hasFixedPorts?: boolean
 }
 
+const UPGRADE = '--only upgrade,rollback,upgrade-again'
 const SOURCE = ['protocol', 'storage', 'src', 'web']
 /** The code that keeps and replicates a cluster's data. */
 const NODES = [
@@ -292,7 +293,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'cpu',
     },
     mistakes: {
-      question: "Do committed records survive an operator's mistakes, and rolling upgrades?",
+      question: "Do committed records survive an operator's mistakes?",
       guards: ['src/raft', 'src/repair', 'src/cli/node', 'src/cli/recovery', 'storage/directory', 'storage/set-aside'],
       short: { '': 120 },
       inTurn: { '--long': 1200 },
@@ -322,9 +323,17 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     },
     lifecycle: {
       question: 'Can the command upgrade, grow, repair and shrink a cluster under load?',
-      guards: ['src/planner', 'src/tools/balance', 'src/cli/admin/nodes', 'src/cli/admin/moves', 'src/controller'],
+      guards: [
+        'src/planner',
+        'src/tools/balance',
+        'src/cli/admin/nodes',
+        'src/cli/admin/moves',
+        'src/controller',
+        'protocol/ottla',
+      ],
       short: { '--no-upgrade --only grow,balance,voter,remove': 120 },
-      inTurn: { '': 420, [`--from ${PREVIOUS_RELEASE}`]: 420, '--kafka': 480 },
+      long: { [UPGRADE]: 150, [`--from ${PREVIOUS_RELEASE} ${UPGRADE}`]: 150 },
+      inTurn: { '': 480, '--kafka': 480 },
       load: 'cpu',
     },
     tools: {
