@@ -75,7 +75,7 @@ test('records without an acknowledgement, or with acks=1, may be missing', () =>
 test('an acknowledged record beyond the end of the log is lost', () => {
   const violations = checkHistory(history(without('i:3')))
   assert.deepEqual(kinds(violations), ['lost'])
-  assert.match(violations[0]?.text ?? '', /t-0 at 7: i:3 was acknowledged, but whole-1 found only offsets 0 to 6/)
+  assert.match(violations[0]?.text ?? '', /t-0: i:3 was acknowledged at 7, where whole-1 found nothing/)
 })
 
 test('an acknowledged record that was replaced by another one is changed and lost', () => {

@@ -1,12 +1,8 @@
 /*
  * Checks what clients were promised while processes are killed, frozen and disconnected, and at most one disk at a time
- * is lost (RF 3, min.insync.replicas 2, no unclean elections). Kinds of violations:
+ * is lost (RF 3, min.insync.replicas 2, no unclean elections). A ledger judges the records of each partition, and
+ * test/support/ledger/ledger.ts lists its kinds of violations. The other kinds are:
  *
- * - lost        a record acknowledged with acks=all is missing at its offset
- * - changed     an offset has another record than the one that was acknowledged with acks=all or read before
- * - duplicated  a record of an idempotent producer, or one that was sent only once, appears twice
- * - reordered   the records of an idempotent producer are in another order
- * - unexpected  nobody sent this record to the partition
  * - decreased   a committed offset of a group is lower than one acknowledged before
  * - skipped     a group committed offsets that it has not read
  * - transaction consumers with read_committed got a part of a transaction, or an input record was not processed exactly
@@ -19,6 +15,7 @@
 
 import { Violation as BrokenInvariant } from '../sim/checkers/history.js'
 import { TransactionHistory } from '../sim/checkers/transactions.js'
+import { type Finding, Ledger, type Origin } from '../support/ledger/ledger.js'
 import { GroupCheck } from './group-check.js'
 import {
   type ChaosEvent,
@@ -30,17 +27,7 @@ import {
 } from './history.js'
 
 export interface Violation {
-  readonly kind:
-    | 'lost'
-    | 'changed'
-    | 'duplicated'
-    | 'reordered'
-    | 'unexpected'
-    | 'decreased'
-    | 'skipped'
-    | 'transaction'
-    | 'admin'
-    | 'wrong'
+  readonly kind: Finding['kind'] | 'decreased' | 'skipped' | 'transaction' | 'admin' | 'wrong'
   readonly text: string
 }
 
@@ -59,12 +46,7 @@ interface Writer extends WriterKind {
 
 interface PartitionFacts {
   readonly name: string
-  /** Records that must stay at their offset, and how we know. */
-  readonly firm: Map<number, { readonly value: string; readonly how: string }>
-  /** Records acknowledged as duplicates, without their offset. */
-  readonly somewhere: Set<string>
-  /** Offsets at which a reader found another record. */
-  readonly conflicts: { readonly offset: number; readonly instead: string }[]
+  readonly ledger: Ledger
   /** Complete reads of the partition, as [start, end). */
   readonly wholes: { readonly reader: string; readonly start: number; readonly end: number }[]
 }
@@ -195,7 +177,7 @@ export class HistoryChecker {
     const name = `${topic}-${p}`
     let found = this.#partitions.get(name)
     if (found === undefined) {
-      found = { name, firm: new Map(), somewhere: new Set(), conflicts: [], wholes: [] }
+      found = { name, ledger: new Ledger(name, { originOf: value => this.#originOf(name, value) }), wholes: [] }
       this.#partitions.set(name, found)
     }
     return found
@@ -214,8 +196,7 @@ export class HistoryChecker {
     if (writer.acks !== -1) return
     for (let i = 0; i < event.count; i++) {
       const value = valueText(event.w, event.from + i)
-      if (event.offset < 0) writer.partition.somewhere.add(value)
-      else this.#confirm(writer.partition, event.offset + i, value, 'was acknowledged')
+      this.#report(writer.partition.ledger.acknowledge(value, event.offset < 0 ? undefined : event.offset + i))
     }
   }
 
@@ -227,75 +208,32 @@ export class HistoryChecker {
     }
     event.values.forEach((value, i) => {
       this.reads++
-      this.#confirm(partition, event.offset + i, value, `was read by ${event.r}`)
+      this.#report(partition.ledger.confirm(event.offset + i, value, `was read by ${event.r}`))
     })
     if (event.group !== undefined) {
       this.#groups.read(event.group, partition.name, event.offset, event.offset + event.values.length)
     }
   }
 
-  #confirm(partition: PartitionFacts, offset: number, value: string, how: string): void {
-    const known = partition.firm.get(offset)
-    if (known === undefined) partition.firm.set(offset, { value, how })
-    else if (known.value !== value) {
-      const text = `${partition.name} at ${offset}: ${known.value} ${known.how}, then ${value} ${how}`
-      this.#violated('changed', text)
-      partition.conflicts.push({ offset, instead: value })
-    }
+  #report(finding: Finding | null): void {
+    if (finding !== null) this.#violated(finding.kind, finding.text)
   }
 
-  #checkPartition(partition: PartitionFacts): void {
-    const { name, firm, somewhere, conflicts, wholes } = partition
+  #originOf(partition: string, value: string): Origin | null {
+    const order = parseValue(value)
+    const writer = order && this.#writers.get(order.writer)
+    if (!order || writer?.partition.name !== partition || order.number > writer.sentTo) return null
+    return writer.idempotent ? { order } : { mayRepeat: !writer.once }
+  }
+
+  /** The records of all reads are in the ledger already, and each changed offset was reported when it was seen. */
+  #checkPartition({ ledger, wholes }: PartitionFacts): void {
+    const told = ledger.toldRecords()
+    for (const finding of ledger.check(told)) if (finding.kind !== 'changed') this.#report(finding)
     for (const { reader, start, end } of wholes) {
-      for (const [offset, { value, how }] of firm) {
-        if (offset >= start && offset < end) continue
-        this.#violated(
-          'lost',
-          `${name} at ${offset}: ${value} ${how}, but ${reader} found only offsets ${start} to ${end - 1}`,
-        )
-      }
-    }
-    const instead = new Map(conflicts.map(conflict => [conflict.offset, conflict.instead]))
-    const found = [...firm].map(([offset, { value }]) => [offset, instead.get(offset) ?? value] as const)
-    if (conflicts.length > 0 || somewhere.size > 0) {
-      const there = new Set(found.map(([, value]) => value))
-      for (const { offset } of conflicts) {
-        const { value, how } = firm.get(offset)!
-        if (!there.has(value)) this.#violated('lost', `${name} at ${offset}: ${value} ${how} there, but is missing`)
-      }
-      for (const value of somewhere) {
-        if (!there.has(value)) this.#violated('lost', `${name}: ${value} was acknowledged, but is missing`)
-      }
-    }
-    this.#checkRecords(
-      partition,
-      found.sort(([a], [b]) => a - b),
-    )
-  }
-
-  /** `found`: everything read from a partition, by offset. */
-  #checkRecords(partition: PartitionFacts, found: readonly (readonly [number, string])[]): void {
-    const offsetOf = new Map<string, number>()
-    const lastOf = new Map<string, { number: number; offset: number }>()
-    for (const [offset, value] of found) {
-      const parsed = parseValue(value)
-      const writer = parsed === null ? undefined : this.#writers.get(parsed.writer)
-      if (parsed === null || writer === undefined || writer.partition !== partition || parsed.number > writer.sentTo) {
-        this.#violated('unexpected', `${partition.name} at ${offset}: nobody sent ${value} to this partition`)
-        continue
-      }
-      const first = offsetOf.get(value)
-      if (first !== undefined && (writer.idempotent || writer.once)) {
-        this.#violated('duplicated', `${partition.name}: ${value} is at offsets ${first} and ${offset}`)
-        continue
-      }
-      offsetOf.set(value, offset)
-      const last = lastOf.get(writer.name)
-      if (writer.idempotent && last !== undefined && last.number > parsed.number) {
-        const before = valueText(writer.name, last.number)
-        this.#violated('reordered', `${partition.name}: ${value} at ${offset} comes after ${before} at ${last.offset}`)
-      }
-      lastOf.set(writer.name, { number: parsed.number, offset })
+      const read = [...told].filter(([offset]) => offset >= start && offset < end)
+      if (read.length === told.size) continue
+      for (const finding of ledger.check(read, reader)) if (finding.kind === 'lost') this.#report(finding)
     }
   }
 

@@ -12,15 +12,16 @@ import { choice, type FlagValues, number, toggle } from '../harness/flags.js'
 import type { TestNode } from '../harness/node.js'
 import { freePort } from '../harness/ports.js'
 import { defineSuite } from '../harness/suite.js'
+import { isTimeOver, minutesFlag } from '../harness/time-limit.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { spawnBroker } from '../support/spawned-broker.js'
-import { checkPartition } from './checker.js'
 import { StalledKills } from './stalled-kills.js'
-import { connectPeer, NumberedWriter } from './writer.js'
+import { connectPeer, PartitionWriters } from './writer.js'
 
 const FLAGS = {
   rounds: number('the number of kills', 100),
+  minutes: minutesFlag('rounds', '--rounds'),
   seed: number('chooses the load and the times of the kills (default: random)'),
   mode: choice(IO_MODES, 'use only this log.dir.io.mode, instead of each in turn'),
   'slow-disk': toggle('stall the disk before each kill until writes wait for it; needs root'),
@@ -105,13 +106,10 @@ function expectNone(failures: readonly string[]): void {
 async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLAGS>): Promise<void> {
   const modes = flags.mode === undefined ? IO_MODES : [flags.mode]
   const random = new SeededRandom(flags.seed ?? testSeed())
-  console.log(`seed ${random.seed}, ${flags.rounds} rounds, ${modes.join(', ')}`)
-  const writers = Array.from({ length: PARTITIONS * 2 }, (_, index) => {
-    const isIdempotent = index < PARTITIONS
-    const name = `${isIdempotent ? 'idempotent' : 'plain'}-${index}`
-    return new NumberedWriter(name, TOPIC, index % PARTITIONS, isIdempotent, bound => random.below(bound))
-  })
-  const acknowledged = () => writers.reduce((sum, writer) => sum + writer.acknowledged.length, 0)
+  const rounds = flags.minutes === undefined ? flags.rounds : Infinity
+  console.log(`seed ${random.seed}, ${modes.join(', ')}`)
+  const writers = Array.from({ length: PARTITIONS }, (_, partition) => new PartitionWriters(TOPIC, partition, random))
+  const acknowledged = () => writers.reduce((sum, { ledger }) => sum + ledger.acknowledged.length, 0)
 
   const stalling = flags['slow-disk'] ? await StalledKills.create() : null
   context.defer(() => stalling?.disk.close())
@@ -130,8 +128,11 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   await admin.send(CreateTopics, 5, { topics, timeoutMs: 10_000 })
   admin.close()
 
+  let round = 0
+  context.defer(() => console.log(`${round} rounds ran. To repeat them: --seed ${random.seed} --rounds ${round}`))
   await step(context, 'the broker runs until each kill, and starts again', async () => {
-    for (let round = 1; round <= flags.rounds; round++) {
+    while (round < rounds && (round === 0 || !isTimeOver(flags.minutes))) {
+      round++
       let isOver = false
       const load = [
         ...writers.map(writer => writer.run(port, () => isOver)),
@@ -155,14 +156,12 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   })
 }
 
-async function checkState(context: SuiteContext, broker: TestNode, writers: readonly NumberedWriter[]) {
+async function checkState(context: SuiteContext, broker: TestNode, writers: readonly PartitionWriters[]) {
   const reader = await connectPeer(broker.port, 'checker')
   await check(context, 'all created topics exist', () => expectTopics(reader))
   await check(context, 'the committed offset is kept', () => expectOffset(reader))
-  for (let partition = 0; partition < PARTITIONS; partition++) {
-    await check(context, `partition ${partition} has every acknowledged record`, async () =>
-      expectNone(await checkPartition(reader, TOPIC, partition, writers)),
-    )
+  for (const [partition, writer] of writers.entries()) {
+    await check(context, `partition ${partition} has every acknowledged record`, () => writer.verify(reader))
   }
   reader.close()
   await check(context, 'the clients get no unexpected error', () =>

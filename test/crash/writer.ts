@@ -1,130 +1,81 @@
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
-import { buildBatch } from '#protocol/records/build.js'
 import { type Peer, PeerError } from '#src/peers/peer.js'
-import { produceBatch } from '../support/clients/partition-requests.js'
+import { parseValue, valueText } from '../chaos/history.js'
+import { type Batch, NumberedBatches } from '../chaos/numbered-batches.js'
+import { fetchUnlessAtEnd, produceBatch } from '../support/clients/partition-requests.js'
 import { connectTo } from '../support/cluster-client.js'
+import { Ledger } from '../support/ledger/ledger.js'
+import { readLog } from '../support/ledger/read-log.js'
+import type { SeededRandom } from '../support/random.js'
 
-/** Kafka remembers the last five batches of a producer, so at most five requests may be in flight. */
-const IN_FLIGHT_MAX = 5
 const RECORDS_A_BATCH_MAX = 20
+const FETCH_BYTES_MAX = 4 << 20
 
 export function connectPeer(port: number, clientId: string): Promise<Peer> {
   return connectTo(port, { clientId, connectTimeoutMs: 5000, requestTimeoutMs: 60_000 })
 }
 
-interface Batch {
-  readonly firstNumber: number
-  readonly count: number
-  readonly sequence: number
-  readonly bytes: Buffer
-}
-
-export interface Acknowledged {
-  readonly value: string
-  readonly offset: number
-}
-
 /**
- * A producer that numbers its records and remembers the offsets of acknowledged ones. An idempotent producer sends
- * unacknowledged records again with the same producer id and sequences. Others never retry.
+ * The two producers of a partition, and the ledger of what they were told. The idempotent one sends unacknowledged
+ * records again with the same producer id and sequences. The plain one never retries. So the records of both must be
+ * there at most once, and in order.
  */
-export class NumberedWriter {
-  readonly name: string
-  readonly partition: number
-  readonly acknowledged: Acknowledged[] = []
+export class PartitionWriters {
+  readonly ledger: Ledger
+  /** A single broker that answers has no reason to refuse a write, so each error code is a failure. */
   readonly failures: string[] = []
-  readonly #topic: string
-  readonly #isIdempotent: boolean
-  readonly #below: (bound: number) => number
-  #producerId = -1
-  #next = 0
-  #sequence = 0
-  #unacknowledged: Batch[] = []
+  readonly #place: readonly [topic: string, partition: number]
+  readonly #writers = new Map<string, NumberedBatches>()
 
-  constructor(name: string, topic: string, partition: number, isIdempotent: boolean, below: (bound: number) => number) {
-    this.name = name
-    this.#topic = topic
-    this.partition = partition
-    this.#isIdempotent = isIdempotent
-    this.#below = below
+  constructor(topic: string, partition: number, random: SeededRandom) {
+    this.#place = [topic, partition]
+    for (const name of [`idempotent-${partition}`, `plain-${partition}`]) {
+      const plan = { name, random, recordsMax: RECORDS_A_BATCH_MAX, intervalMs: 0, keyOf: () => Buffer.from(name) }
+      this.#writers.set(name, new NumberedBatches(plan))
+    }
+    const originOf = (value: string) => {
+      const order = parseValue(value)
+      return order !== null && order.number < (this.#writers.get(order.writer)?.sent ?? 0) ? { order } : null
+    }
+    this.ledger = new Ledger(`${topic}-${partition}`, { originOf, hasNoGaps: true })
   }
 
-  /** Writes until the connection breaks or `isOver` returns true. */
+  /** Writes until the connections break or `isOver` returns true. */
   async run(port: number, isOver: () => boolean): Promise<void> {
-    let peer: Peer
+    await Promise.all(this.#writers.keys().map(name => this.#write(name, port, isOver)))
+  }
+
+  async verify(peer: Peer): Promise<void> {
+    const fetchAt = (offset: number) => fetchUnlessAtEnd(peer, this.#place, offset, FETCH_BYTES_MAX)
+    this.ledger.verify(await readLog(this.ledger.name, fetchAt))
+  }
+
+  async #write(name: string, port: number, isOver: () => boolean): Promise<void> {
+    const batches = this.#writers.get(name)!
+    const peer = await connectPeer(port, name).catch(() => null)
+    if (peer === null) return
     try {
-      peer = await connectPeer(port, this.name)
-    } catch {
-      return
-    }
-    try {
-      if (this.#isIdempotent && this.#producerId < 0) await this.#initialize(peer)
-      const again = this.#unacknowledged
-      if (!this.#isIdempotent) this.#unacknowledged = []
-      else for (const batch of again) await this.#send(peer, batch)
-      await this.#stream(peer, isOver)
+      if (name.startsWith('plain')) batches.waiting = []
+      else if (batches.producerId < 0) batches.producerId = await initProducerId(peer)
+      await batches.stream(batch => this.#send(peer, name, batch), isOver)
     } catch (error) {
-      if (!(error instanceof PeerError)) this.failures.push(`${this.name}: ${String(error)}`)
+      if (!(error instanceof PeerError)) this.failures.push(`${name}: ${String(error)}`)
     } finally {
       peer.close()
     }
   }
 
-  async #initialize(peer: Peer): Promise<void> {
-    const response = await peer.send(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 60_000 })
-    if (response.errorCode !== 0) throw new Error(`InitProducerId returned ${response.errorCode}`)
-    this.#producerId = response.producerId
+  async #send(peer: Peer, name: string, batch: Batch): Promise<void> {
+    const { from, count, bytes } = batch
+    const { errorCode, baseOffset } = await produceBatch(peer, this.#place, bytes)
+    if (errorCode !== 0) throw new Error(`Produce returned ${errorCode} for record ${from}`)
+    this.#writers.get(name)!.remove(batch)
+    for (let i = 0; i < count; i++) this.ledger.acknowledge(valueText(name, from + i), baseOffset + i)
   }
+}
 
-  async #stream(peer: Peer, isOver: () => boolean): Promise<void> {
-    const inFlight = new Set<Promise<void>>()
-    let broken: unknown = null
-    while (broken === null && !isOver()) {
-      const batch = this.#makeBatch()
-      const sending = this.#send(peer, batch).then(
-        () => void inFlight.delete(sending),
-        error => {
-          inFlight.delete(sending)
-          broken ??= error
-        },
-      )
-      inFlight.add(sending)
-      if (inFlight.size >= IN_FLIGHT_MAX) await Promise.race(inFlight)
-    }
-    await Promise.all(inFlight)
-    if (broken !== null) throw broken
-  }
-
-  #makeBatch(): Batch {
-    const count = 1 + this.#below(RECORDS_A_BATCH_MAX)
-    const timestamp = Date.now()
-    const records = Array.from({ length: count }, (_, index) => ({
-      key: Buffer.from(this.name),
-      value: Buffer.from(`${this.name}-${this.#next + index}`),
-      timestamp,
-    }))
-    const producer = this.#isIdempotent
-      ? { producerId: this.#producerId, producerEpoch: 0, baseSequence: this.#sequence }
-      : {}
-    const batch = {
-      firstNumber: this.#next,
-      count,
-      sequence: this.#sequence,
-      bytes: buildBatch({ baseOffset: 0, records, ...producer }),
-    }
-    this.#next += count
-    this.#sequence += count
-    this.#unacknowledged.push(batch)
-    return batch
-  }
-
-  async #send(peer: Peer, batch: Batch): Promise<void> {
-    const partition = await produceBatch(peer, [this.#topic, this.partition], batch.bytes)
-    if (partition.errorCode !== 0)
-      throw new Error(`Produce returned ${partition.errorCode} for record ${batch.firstNumber}`)
-    this.#unacknowledged = this.#unacknowledged.filter(waiting => waiting !== batch)
-    for (let i = 0; i < batch.count; i++) {
-      this.acknowledged.push({ value: `${this.name}-${batch.firstNumber + i}`, offset: partition.baseOffset + i })
-    }
-  }
+async function initProducerId(peer: Peer): Promise<number> {
+  const response = await peer.send(InitProducerId, 4, { transactionalId: null, transactionTimeoutMs: 60_000 })
+  if (response.errorCode !== 0) throw new Error(`InitProducerId returned ${response.errorCode}`)
+  return response.producerId
 }

@@ -110,13 +110,13 @@ async function runCleanUps(cleanUps: CleanUp[], onError: (error: unknown) => voi
   }
 }
 
-/** Calls `work` for each item in order, with at most `jobs` calls at a time. */
+/** Calls `work` for each item in order, with at most `jobs` calls at a time. A generator is read as jobs end. */
 export async function inParallel<Item>(
   items: Iterable<Item>,
   jobs: number,
   work: (item: Item) => Promise<unknown>,
 ): Promise<void> {
-  const waiting = [...items].values()
+  const waiting = items instanceof Iterator ? items : [...items].values()
   const worker = async () => {
     for (const item of waiting) await work(item)
   }

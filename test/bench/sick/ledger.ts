@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
-import { ErrorCode } from '#protocol/errors.js'
-import { batchPositions, isControl, lastOffset, producerId } from '#protocol/records/batch.js'
-import { readRecords } from '#protocol/records/reader.js'
 import type { Peer } from '#src/peers/peer.js'
 import { fetchPartition } from '../../support/clients/partition-requests.js'
+import { Ledger, valuesOf } from '../../support/ledger/ledger.js'
+import { readLog } from '../../support/ledger/read-log.js'
 import { eventually } from '../../support/wait.js'
 import { metadataOf } from '../cluster/producer.js'
 import type { Cluster } from './cluster.js'
@@ -16,15 +15,15 @@ const MISSING_MS_MAX = 15_000
 /** The values in each partition of each topic, without the spaces that pad a large value. */
 export type Logs = ReadonlyMap<string, readonly (readonly string[])[]>
 
-/** Remembers the acknowledged records, and compares them with the logs. A value is unique within its partition. */
-export class Ledger {
-  readonly #topics = new Map<string, string[][]>()
+/** Has a ledger for each partition, and counts what they find in the logs. */
+export class ClusterLedger {
+  readonly #topics = new Map<string, Ledger[]>()
 
   add(topic: string, partition: number, value: string): void {
     const partitions = this.#topics.get(topic) ?? []
     this.#topics.set(topic, partitions)
-    partitions[partition] ??= []
-    partitions[partition].push(value)
+    partitions[partition] ??= new Ledger(`${topic}-${partition}`)
+    partitions[partition].acknowledge(value)
   }
 
   check(cluster: Cluster): Promise<RecordCheck> {
@@ -40,12 +39,12 @@ export class Ledger {
   #compare(logs: Logs): RecordCheck {
     const check = { acknowledged: 0, lost: 0, duplicates: {} as Record<string, number> }
     for (const [topic, partitions] of this.#topics) {
-      for (const [partition, acknowledged] of partitions.entries()) {
+      for (const [partition, ledger] of partitions.entries()) {
         const values = logs.get(topic)![partition] ?? assert.fail(`${topic}-${partition} has no leader`)
-        const distinct = new Set(values)
-        const surplus = values.length - distinct.size
-        check.acknowledged += acknowledged.length
-        check.lost += acknowledged.filter(value => !distinct.has(value)).length
+        const findings = ledger.check(values.entries())
+        const surplus = valuesOf(findings, 'duplicated').length
+        check.acknowledged += ledger.acknowledged.length
+        check.lost += valuesOf(findings, 'lost').length
         if (surplus > 0) check.duplicates[topic] = (check.duplicates[topic] ?? 0) + surplus
       }
     }
@@ -87,27 +86,11 @@ async function findLeaders(peers: readonly Peer[], topic: string): Promise<Map<n
  * watermark, including the records of open and aborted transactions.
  */
 async function readValues(leader: Peer, topic: string, partition: number, isCommitted: boolean): Promise<string[]> {
-  const values: string[] = []
   const limits = { maxWaitMs: 0, maxBytes: 1 << 24, isolationLevel: isCommitted ? 1 : 0 }
-  for (let offset = 0; ;) {
-    const response = await fetchPartition(leader, [topic, partition], offset, limits)
-    assert.equal(response.errorCode, ErrorCode.NONE, `Fetch of ${topic}-${partition}: error ${response.errorCode}`)
-    const bytes = Buffer.from(response.records ?? [])
-    let aborted = response.abortedTransactions ?? []
-    for (const position of batchPositions(bytes)) {
-      offset = lastOffset(bytes, position) + 1
-      // An aborted transaction reaches from its first offset to the next marker of its producer.
-      const abort = aborted.find(one => one.producerId === producerId(bytes, position) && one.firstOffset < offset)
-      if (isControl(bytes, position)) aborted = aborted.filter(one => one !== abort)
-      else if (abort === undefined) values.push(...[...readRecords(bytes, position)].map(({ value }) => textOf(value)))
-    }
-    if ('highWatermark' in response && offset >= (isCommitted ? response.lastStableOffset : response.highWatermark))
-      return values
-    assert.ok(bytes.length > 0, `${topic}-${partition} returns no records at offset ${offset}`)
-  }
+  const fetchAt = (offset: number) => fetchPartition(leader, [topic, partition], offset, limits)
+  return [...(await readLog(`${topic}-${partition}`, fetchAt, { isCommitted, textOf })).values()]
 }
 
-function textOf(value: Uint8Array | null): string {
-  const bytes = Buffer.from(value ?? [])
+function textOf(bytes: Buffer): string {
   return bytes.toString('utf8', 0, bytes.includes(' ') ? bytes.indexOf(' ') : bytes.length)
 }

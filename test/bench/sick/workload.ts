@@ -3,7 +3,7 @@ import { Program } from '../../harness/program.js'
 import { until } from '../../support/wait.js'
 import { countPlacements, createTopic, findKeys, SETUP_MS_MAX } from './admin.js'
 import type { Cluster } from './cluster.js'
-import { Ledger } from './ledger.js'
+import { ClusterLedger } from './ledger.js'
 import { PauseMeter } from './pauses.js'
 import type { ClientCommand, Plan } from './plan.js'
 import { Probe } from './probe.js'
@@ -15,7 +15,7 @@ const WIDE_INTERVAL_MS = 4000
 /** Runs the probe and the real clients, and records their progress. */
 export class Workload {
   readonly meter = new PauseMeter()
-  readonly ledger = new Ledger()
+  readonly ledger = new ClusterLedger()
   readonly programs: Program[] = []
   readonly #probes: Probe[] = []
   readonly #cluster: Cluster

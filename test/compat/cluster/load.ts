@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { Program, type ProgramOptions } from '../../harness/program.js'
+import { Ledger } from '../../support/ledger/ledger.js'
 import { eventually } from '../../support/wait.js'
 import { kcat, SETTLE_MS } from '../mixed/mixed-cluster.js'
 
@@ -98,15 +99,9 @@ export function kcatLoad(bootstrap: string, topic: string): Load {
 
 /** Checks lines of the form `partition load number`: every number up to the count once, and in order for each key. */
 export function checkSequences(lines: readonly string[], count: number): void {
-  const numbers = lines.map(line => Number(line.split(' ')[2]))
-  const counts = new Map<number, number>()
-  for (const number of numbers) counts.set(number, (counts.get(number) ?? 0) + 1)
-  const missing = Array.from({ length: count }, (_, number) => number).filter(number => !counts.has(number))
-  const doubled = [...counts].filter(([, times]) => times > 1).map(([number]) => number)
-  assert.deepEqual({ missing, doubled }, { missing: [], doubled: [] })
-  const lastOfKey = new Map<number, number>()
-  for (const number of numbers) {
-    assert.ok((lastOfKey.get(number % 10) ?? -1) < number, `record ${number} comes after a later one with the same key`)
-    lastOfKey.set(number % 10, number)
-  }
+  const originOf = (value: string) =>
+    /^\d+$/.test(value) ? { order: { writer: `key ${Number(value) % 10}`, number: Number(value) } } : null
+  const ledger = new Ledger('the load', { originOf })
+  for (let number = 0; number < count; number++) ledger.acknowledge(String(number))
+  ledger.verify(lines.map((line, at) => [at, line.split(' ')[2] ?? line]))
 }

@@ -8,7 +8,7 @@ import { committedOffset } from '../../support/transactional-producer.js'
 import { commitOffset, consume, newRecord, OFFSETS, produce, untilRetentionCheck } from './client.js'
 import { type Cluster, HEALTHY, IDS, VICTIM } from './cluster.js'
 import { checkBatches, readSegments } from './disk.js'
-import { Ledger, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { SMALL_SEGMENTS, TopicLedger, untilAllPass } from './ledger.js'
 
 const HOUR_MS = 3_600_000
 const YEAR_MS = 365 * 86_400_000
@@ -30,7 +30,7 @@ export function startAhead(cluster: Cluster): Promise<void> {
  * and follows another topic.
  */
 async function surviveClock(cluster: Cluster, name: string, shift: () => Promise<void>): Promise<void> {
-  const [led, followed] = [new Ledger(cluster, `${name}-led`), new Ledger(cluster, `${name}-followed`)]
+  const [led, followed] = [new TopicLedger(cluster, `${name}-led`), new TopicLedger(cluster, `${name}-followed`)]
   await cluster.createTopics([led.topic], VICTIM, SMALL_SEGMENTS)
   await cluster.createTopics([followed.topic], HEALTHY, SMALL_SEGMENTS)
   await Promise.all([led.write(2000), followed.write(2000), commitOffset(cluster, name, led.topic, 1234)])

@@ -9,7 +9,7 @@ import { setAsideName } from '#storage/set-aside/entry.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { untilRetentionCheck } from './client.js'
 import { type Cluster, HEALTHY, VICTIM } from './cluster.js'
-import { Ledger, SMALL_SEGMENTS } from './ledger.js'
+import { SMALL_SEGMENTS, TopicLedger } from './ledger.js'
 
 /**
  * While a follower is down, two topics lose records to DeleteRecords, and a third topic is deleted. From an earlier
@@ -17,7 +17,7 @@ import { Ledger, SMALL_SEGMENTS } from './ledger.js'
  */
 export async function deleteWhileAway(cluster: Cluster): Promise<void> {
   const names = ['erased-plain', 'erased-records', 'erased-topic']
-  const ledgers = names.map(name => new Ledger(cluster, name))
+  const ledgers = names.map(name => new TopicLedger(cluster, name))
   const folder = join(cluster.site.node(VICTIM).data, setAsideName)
   const entries = () => (existsSync(folder) ? readdirSync(folder) : []).filter(name => name.startsWith('erased-'))
   await cluster.createTopics(names, HEALTHY, SMALL_SEGMENTS)

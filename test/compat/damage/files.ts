@@ -10,7 +10,7 @@ import { commitOffset, OFFSETS, TRANSACTIONS, untilRetentionCheck } from './clie
 import { Cluster, HEALTHY, IDS, type Target, VICTIM } from './cluster.js'
 import { checkBatches, filesOf, readSegments } from './disk.js'
 import { flipBit, flipBitNear, overwrite } from './faults.js'
-import { assertSameBatches, Ledger, newProducer, onEachNode, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { assertSameBatches, newProducer, onEachNode, SMALL_SEGMENTS, TopicLedger, untilAllPass } from './ledger.js'
 
 /**
  * When a scenario damages its file, and what must find the damage.
@@ -32,9 +32,9 @@ interface Scenario {
   /** The internal topic to damage instead of the scenario's own topic. */
   readonly internalTopic?: string
   /** Runs before the 2,000 records are written. It may return a function that checks more after the damage. */
-  readonly prepare?: (ledger: Ledger) => Promise<(() => Promise<void>) | undefined>
+  readonly prepare?: (ledger: TopicLedger) => Promise<(() => Promise<void>) | undefined>
   /** The first reader after the damage, at the moment 'read'. */
-  readonly read?: (ledger: Ledger) => Promise<unknown>
+  readonly read?: (ledger: TopicLedger) => Promise<unknown>
   readonly damage: (folder: string) => void
 }
 
@@ -183,7 +183,7 @@ const SCENARIOS: readonly Scenario[] = [
 ]
 
 interface Prepared extends Scenario {
-  readonly ledger: Ledger
+  readonly ledger: TopicLedger
   readonly checkMore: (() => Promise<void>) | undefined
 }
 
@@ -250,7 +250,7 @@ export async function damageFiles(context: SuiteContext, target: Target, isLong:
 
 async function prepare(cluster: Cluster, scenario: Scenario): Promise<Prepared> {
   const { topic, isFollower, internalTopic } = scenario
-  const ledger = new Ledger(cluster, topic)
+  const ledger = new TopicLedger(cluster, topic)
   await cluster.createTopics([topic], isFollower ? HEALTHY : VICTIM, SMALL_SEGMENTS)
   const checkMore = await scenario.prepare?.(ledger)
   await ledger.write(2000)

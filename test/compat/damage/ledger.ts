@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { Ledger } from '../../support/ledger/ledger.js'
 import { TransactionalProducer } from '../../support/transactional-producer.js'
 import { type Batch, type Entry, replayTransactions } from './batches.js'
 import { consume, newRecord, produce } from './client.js'
@@ -11,7 +12,7 @@ const VALUE_BYTES = 100
 export const SMALL_SEGMENTS = { 'internal.segment.bytes': 50_000 }
 
 /** A topic, and the values that its producers have committed. */
-export class Ledger {
+export class TopicLedger {
   readonly cluster: Cluster
   readonly topic: string
   readonly values: string[] = []
@@ -83,12 +84,14 @@ export class Ledger {
     assert.deepEqual(printed, this.values.map((value, offset) => ({ offset, value })).slice(this.deletedCount))
   }
 
+  /** Throws unless these are exactly the committed values, in their order. */
   compare(found: readonly Entry[]): void {
-    const entries = found.filter(({ offset }) => offset >= this.deletedCount)
     const values = this.values.slice(this.deletedCount)
-    assert(entries.length === values.length, `has ${entries.length} of ${values.length} records`)
-    const wrong = entries.find(({ value }, index) => value?.toString() !== values[index])
-    assert(wrong === undefined, `has "${wrong?.value?.subarray(0, 13)}" at offset ${wrong?.offset}`)
+    const origins = new Map(values.map((value, number) => [value, { order: { writer: 'the producers', number } }]))
+    const ledger = new Ledger(this.topic, { originOf: value => origins.get(value) ?? null })
+    for (const value of values) ledger.acknowledge(value)
+    const entries = found.filter(({ offset }) => offset >= this.deletedCount)
+    ledger.verify(entries.map(({ offset, value }) => [offset, String(value)]))
   }
 }
 

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict'
 import { type Cluster, IDS, METADATA } from './cluster.js'
 import { checkBatches, filesOf, readSegments } from './disk.js'
 import { flipBitNear } from './faults.js'
-import { assertSameBatches, Ledger, onEachNode, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { assertSameBatches, onEachNode, SMALL_SEGMENTS, TopicLedger, untilAllPass } from './ledger.js'
 
 export async function joinDamagedController(cluster: Cluster): Promise<void> {
   const { site } = cluster
-  const ledger = new Ledger(cluster, 'named-in-metadata')
+  const ledger = new TopicLedger(cluster, 'named-in-metadata')
   await cluster.createTopics([ledger.topic], 1, SMALL_SEGMENTS)
   await ledger.write(2000)
 

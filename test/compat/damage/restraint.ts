@@ -5,7 +5,7 @@ import { untilRetentionCheck } from './client.js'
 import { type Cluster, HEALTHY, IDS, VICTIM } from './cluster.js'
 import { filesOf, setAsideEntries } from './disk.js'
 import { flipBitNear } from './faults.js'
-import { Ledger, SMALL_SEGMENTS } from './ledger.js'
+import { SMALL_SEGMENTS, TopicLedger } from './ledger.js'
 import { Table } from './table.js'
 
 const RECORDS = 2000
@@ -38,7 +38,7 @@ export async function addReplicaAfterCompaction(cluster: Cluster): Promise<void>
 export async function reportOnly(cluster: Cluster): Promise<void> {
   const { site } = cluster
   const { properties, data } = site.node(VICTIM)
-  const ledger = new Ledger(cluster, 'reported')
+  const ledger = new TopicLedger(cluster, 'reported')
   const readFiles = () => Buffer.concat(filesOf(ledger.folder, '.log').map(file => readFileSync(file)))
   await cluster.createTopics([ledger.topic], HEALTHY, SMALL_SEGMENTS)
   await ledger.write(RECORDS)

@@ -8,7 +8,7 @@ import { commitOffset, consume, OFFSETS } from './client.js'
 import { Cluster, type Target, VICTIM } from './cluster.js'
 import { filesContaining, logBytes, readSegments } from './disk.js'
 import { deleteOldestSegments, flipBit, overwrite } from './faults.js'
-import { Ledger, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { SMALL_SEGMENTS, TopicLedger, untilAllPass } from './ledger.js'
 import { Table } from './table.js'
 
 const MANIFEST = 'integrity-checkpoint'
@@ -145,7 +145,7 @@ async function restoreReplaced(cluster: Cluster): Promise<void> {
 }
 
 async function zeroSector(cluster: Cluster): Promise<void> {
-  const ledger = new Ledger(cluster, 'sectors')
+  const ledger = new TopicLedger(cluster, 'sectors')
   const { topic, folder } = ledger
   await cluster.createTopics([topic], VICTIM, SMALL_SEGMENTS)
   await ledger.write(200, undefined, Date.now() - 2 * DAY_MS)
@@ -178,7 +178,7 @@ async function damageOldCommit(cluster: Cluster): Promise<void> {
 }
 
 async function deleteOldest(cluster: Cluster): Promise<void> {
-  const ledger = new Ledger(cluster, 'clicks')
+  const ledger = new TopicLedger(cluster, 'clicks')
   const { topic, folder } = ledger
   await cluster.createTopics([topic], VICTIM, SMALL_SEGMENTS)
   await ledger.write(1960, undefined, Date.now() - 2 * DAY_MS)

@@ -5,7 +5,7 @@ import { consume, leaderAddress, untilRetentionCheck } from './client.js'
 import { type Cluster, HEALTHY, IDS, OTHERS, VICTIM } from './cluster.js'
 import { filesContaining, filesOf } from './disk.js'
 import { deleteOldestSegments, flipBitNear } from './faults.js'
-import { Ledger } from './ledger.js'
+import { TopicLedger } from './ledger.js'
 import { Table } from './table.js'
 
 /** Each log has about 2.4 MB, in 6 segments. */
@@ -76,7 +76,7 @@ export async function deleteOnAllNodes(cluster: Cluster): Promise<string> {
 }
 
 /** Deletes the given number of segments on each node. Clients must be served while these nodes are short of space. */
-async function deleteFromFullDisk(ledger: Ledger, counts: Readonly<Record<number, number>>): Promise<string> {
+async function deleteFromFullDisk(ledger: TopicLedger, counts: Readonly<Record<number, number>>): Promise<string> {
   const { cluster, topic } = ledger
   const ids = Object.keys(counts).map(Number)
   await cluster.site.stop(...ids)
@@ -96,8 +96,8 @@ async function deleteFromFullDisk(ledger: Ledger, counts: Readonly<Record<number
   })
 }
 
-async function createLedger(cluster: Cluster, topic: string): Promise<Ledger> {
-  const ledger = new Ledger(cluster, topic)
+async function createLedger(cluster: Cluster, topic: string): Promise<TopicLedger> {
+  const ledger = new TopicLedger(cluster, topic)
   await cluster.createTopics([topic], VICTIM, SEGMENTS)
   await ledger.write(RECORDS, VALUE_BYTES)
   return ledger

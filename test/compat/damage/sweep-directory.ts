@@ -12,7 +12,7 @@ import { QUICK_COMPACTION } from './away.js'
 import { leaderAddress, newRecord, produce, untilRetentionCheck } from './client.js'
 import { Cluster, IDS, METADATA, type Target, VICTIM } from './cluster.js'
 import { filesOf } from './disk.js'
-import { Ledger, SMALL_SEGMENTS, untilAllPass } from './ledger.js'
+import { SMALL_SEGMENTS, TopicLedger, untilAllPass } from './ledger.js'
 import { checkMetadataLogs } from './metadata.js'
 import {
   applyDamage,
@@ -155,8 +155,8 @@ async function sweepUntilFailure(context: SuiteContext, target: Target, waiting:
 }
 
 /** Writes data until each checkpoint file has an entry, and the metadata log has several segments and snapshots. */
-async function prepare(cluster: Cluster): Promise<Ledger[]> {
-  const ledgers = [new Ledger(cluster, 'led'), new Ledger(cluster, 'followed')]
+async function prepare(cluster: Cluster): Promise<TopicLedger[]> {
+  const ledgers = [new TopicLedger(cluster, 'led'), new TopicLedger(cluster, 'followed')]
   for (const ledger of ledgers) {
     await cluster.createTopics([ledger.topic], VICTIM, SMALL_SEGMENTS)
     await ledger.write(2000)
@@ -172,7 +172,7 @@ async function prepare(cluster: Cluster): Promise<Ledger[]> {
   return ledgers
 }
 
-async function survive(cluster: Cluster, ledgers: readonly Ledger[], one: Case): Promise<string> {
+async function survive(cluster: Cluster, ledgers: readonly TopicLedger[], one: Case): Promise<string> {
   const { site } = cluster
   const node = site.node(await chooseNode(cluster, one.situation))
   await cluster.lead(['led'], node.id)

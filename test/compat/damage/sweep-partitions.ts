@@ -8,7 +8,7 @@ import { check, inParallel, part, type SuiteContext } from '../../harness/checks
 import { TRANSACTIONS, untilRetentionCheck } from './client.js'
 import { Cluster, HEALTHY, type Target, VICTIM } from './cluster.js'
 import { filesOf } from './disk.js'
-import { Ledger, newProducer } from './ledger.js'
+import { newProducer, TopicLedger } from './ledger.js'
 import { applyDamage, DAMAGES, type Damage, NAME_DAMAGES, OutcomeTable, outcomeOf } from './sweep.js'
 
 interface FileKind {
@@ -49,9 +49,9 @@ interface Case {
 }
 
 interface PreparedCase extends Case {
-  readonly ledger: Ledger
+  readonly ledger: TopicLedger
   /** The other partition for the damage 'swapped', if each partition has only one file of this kind. */
-  readonly twin: Ledger | null
+  readonly twin: TopicLedger | null
 }
 
 export async function sweepPartitions(context: SuiteContext, target: Target): Promise<void> {
@@ -86,7 +86,7 @@ async function sweep(context: SuiteContext, target: Target, cases: readonly Case
       if (problems.has(one)) return
       await (async () => work(one))().catch(error => problems.set(one, `${phase}: ${error.message ?? error}`))
     })
-  const forEachLedger = (phase: string, work: (ledger: Ledger) => unknown) =>
+  const forEachLedger = (phase: string, work: (ledger: TopicLedger) => unknown) =>
     forEachCase(phase, async one => {
       for (const ledger of ledgersOf(one)) await work(ledger)
     })
@@ -119,7 +119,7 @@ async function sweep(context: SuiteContext, target: Target, cases: readonly Case
   }
 }
 
-function ledgersOf({ ledger, twin }: PreparedCase): Ledger[] {
+function ledgersOf({ ledger, twin }: PreparedCase): TopicLedger[] {
   return twin === null ? [ledger] : [ledger, twin]
 }
 
@@ -128,7 +128,11 @@ async function prepare(cluster: Cluster, cases: readonly Case[]): Promise<Prepar
   const prepared = cases.map(one => {
     const topic = one.name.replace(/[^a-z]+/g, '-').replace(/^-/, '')
     const hasTwin = one.damage === 'swapped' && one.file.index === undefined
-    return { ...one, ledger: new Ledger(cluster, topic), twin: hasTwin ? new Ledger(cluster, `twin-${topic}`) : null }
+    return {
+      ...one,
+      ledger: new TopicLedger(cluster, topic),
+      twin: hasTwin ? new TopicLedger(cluster, `twin-${topic}`) : null,
+    }
   })
   const ledgers = prepared.flatMap(ledgersOf)
   const topicsOf = (role: Case['role']) =>

@@ -8,7 +8,7 @@ import { markerOf } from './batches.js'
 import { Cluster, HEALTHY, IDS, OTHERS, type Target, VICTIM } from './cluster.js'
 import { checkBatches, readSegments, setAsideEntries } from './disk.js'
 import { flipBit, overwrite } from './faults.js'
-import { Ledger, newProducer, SMALL_SEGMENTS } from './ledger.js'
+import { newProducer, SMALL_SEGMENTS, TopicLedger } from './ledger.js'
 
 const SCENARIOS = [
   {
@@ -35,7 +35,7 @@ export async function damageTiered(context: SuiteContext, target: Target): Promi
 
 async function damageLastLocalCopy(cluster: Cluster): Promise<void> {
   const { site } = cluster
-  const ledger = new Ledger(cluster, 'kept')
+  const ledger = new TopicLedger(cluster, 'kept')
   const { topic, folder } = ledger
   await cluster.whileStopped([VICTIM], () => Object.assign(site.node(VICTIM).properties, { [LOCAL_BYTES]: '-2' }))
   await cluster.createTopics([topic], VICTIM, { ...SMALL_SEGMENTS, 'remote.storage.enable': 'true' })
@@ -53,7 +53,7 @@ async function damageLastLocalCopy(cluster: Cluster): Promise<void> {
 }
 
 async function loseSnapshot(cluster: Cluster): Promise<void> {
-  const ledger = new Ledger(cluster, TOPIC)
+  const ledger = new TopicLedger(cluster, TOPIC)
   await cluster.createTopics([TOPIC], HEALTHY, CONFIGS)
   const [aborting, holding] = [await newProducer(cluster, 'aborting'), await newProducer(cluster, 'holding')]
   await aborting.send(TOPIC, 0, ['aborted'])

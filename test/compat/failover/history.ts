@@ -1,5 +1,6 @@
 /** Remembers what the clients were told, and compares it with the logs. crowd.ts describes the lines. */
 import type { Logs } from '../../bench/sick/ledger.js'
+import { Ledger, valuesOf } from '../../support/ledger/ledger.js'
 
 export class History {
   readonly producers: readonly string[]
@@ -9,33 +10,31 @@ export class History {
   isHolding = false
   /** The number of records of the burst that were acknowledged or have failed. */
   burstResults = 0
-  /** The values that each client has written or read, for each partition. */
-  readonly #values = new Map<string, string[][]>()
-  readonly #readOffsets: number[][]
+  /** The ledger of each partition of each producer. */
+  readonly #ledgers: ReadonlyMap<string, readonly Ledger[]>
+  /** What the consumer has read from each partition. */
+  readonly #reads: readonly { readonly values: string[]; readonly offsets: number[] }[]
   readonly #errors = new Map<string, number>()
-  readonly #rejectedCommits = new Set<string>()
   #lastWarmUpValue = 0
 
   constructor(producers: readonly string[], partitions: number) {
     this.producers = producers
     this.partitions = partitions
-    for (const client of [...producers, 'group'])
-      this.#values.set(
-        client,
-        Array.from({ length: partitions }, () => []),
-      )
-    this.#readOffsets = Array.from({ length: partitions }, () => [])
+    const createLedgers = (client: string) => Array.from({ length: partitions }, (_, p) => new Ledger(`${client}-${p}`))
+    this.#ledgers = new Map(producers.map(client => [client, createLedgers(client)]))
+    this.#reads = Array.from({ length: partitions }, () => ({ values: [], offsets: [] }))
   }
 
   get acknowledged(): number {
-    return this.producers.flatMap(client => this.#values.get(client)!.flat()).length
+    return [...this.#ledgers.values()].flat().reduce((sum, { acknowledged }) => sum + acknowledged.length, 0)
   }
 
   add(line: string): void {
     const [client = '', event, ...words] = line.split(' ')
-    if (event === 'ok' || event === 'read') this.#values.get(client)![Number(words[0])]!.push(words[1]!)
-    if (event === 'read') this.#readOffsets[Number(words[0])]!.push(Number(words[2]))
-    if (event === 'rejected') this.#rejectedCommits.add(words[0]!)
+    if (event === 'ok') this.#ledgers.get(client)![Number(words[0])]!.acknowledge(words[1]!)
+    if (event === 'read') this.#reads[Number(words[0])]!.values.push(words[1]!)
+    if (event === 'read') this.#reads[Number(words[0])]!.offsets.push(Number(words[2]))
+    if (event === 'rejected') for (const ledger of this.#ledgers.get('transactions')!) ledger.refuse(words[0]!)
     if (event === 'holding') this.isHolding = true
     if (client === 'burst' && (event === 'error' || words[1]?.startsWith('b'))) this.burstResults++
     if (event !== 'error') return
@@ -56,7 +55,11 @@ export class History {
   /** Returns the clients that have not yet written or read a value above `value` in every partition. */
   findBehind(value: number): string[] {
     const hasPassed = (values: readonly string[]) => values.some(one => Number(one) > value)
-    return [...this.#values].filter(([, partitions]) => !partitions.every(hasPassed)).map(([client]) => client)
+    const isBehind = (client: string) => !this.#ledgers.get(client)!.every(ledger => hasPassed(ledger.acknowledged))
+    return [
+      ...this.producers.filter(isBehind),
+      ...(this.#reads.every(({ values }) => hasPassed(values)) ? [] : ['group']),
+    ]
   }
 
   /**
@@ -65,9 +68,11 @@ export class History {
    */
   isVisibleIn(logs: Logs): boolean {
     return this.producers.every(client =>
-      this.#values
+      this.#ledgers
         .get(client)!
-        .every((values, partition) => values.length === 0 || logs.get(client)![partition]!.includes(values.at(-1)!)),
+        .every(
+          ({ acknowledged }, p) => acknowledged.length === 0 || logs.get(client)![p]!.includes(acknowledged.at(-1)!),
+        ),
     )
   }
 
@@ -76,26 +81,25 @@ export class History {
     const counts: Record<string, number> = {}
     const isAfterWarmUp = (value: string) => value.startsWith('b') || Number(value) > this.#lastWarmUpValue
     const add = (name: string, count: number) => (counts[name] = (counts[name] ?? 0) + count)
-    for (const client of this.producers) {
-      for (const [partition, acknowledged] of this.#values.get(client)!.entries()) {
-        const stored = logs.get(client)![partition]!
-        const distinct = new Set(stored)
-        const promised = client === 'acks0' ? acknowledged.filter(isAfterWarmUp) : acknowledged
-        add(`${client} lost`, promised.filter(value => !distinct.has(value)).length)
-        const later = stored.filter(isAfterWarmUp)
-        add(`${client} doubled`, later.length - new Set(later).size)
-      }
+    const misreported = new Set<string>()
+    for (const [client, ledgers] of this.#ledgers) {
+      const findings = ledgers.flatMap((ledger, partition) => ledger.check(logs.get(client)![partition]!.entries()))
+      add(
+        `${client} lost`,
+        valuesOf(findings, 'lost').filter(value => client !== 'acks0' || isAfterWarmUp(value)).length,
+      )
+      add(`${client} doubled`, valuesOf(findings, 'duplicated').filter(isAfterWarmUp).length)
+      for (const value of valuesOf(findings, 'refused')) misreported.add(value)
     }
 
     // The consumer's topic has no transaction markers, so each gap in its offsets is a record that it has skipped.
-    for (const offsets of this.#readOffsets) {
+    for (const { offsets } of this.#reads) {
       const distinct = new Set(offsets)
       add('group lost', Math.max(-1, ...distinct) + 1 - distinct.size)
       add('group doubled', offsets.length - distinct.size)
     }
 
-    const committed = new Set(logs.get('transactions')!.flat())
-    add('transactions misreported', [...this.#rejectedCommits].filter(value => committed.has(value)).length)
+    add('transactions misreported', misreported.size)
     for (const [client, errors] of this.#errors) add(`${client} errors`, errors)
     return counts
   }

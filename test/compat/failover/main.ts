@@ -9,6 +9,7 @@ import { installNetworkTools, runTrial } from '../../bench/sick/trial-process.js
 import { check, inParallel } from '../../harness/checks.js'
 import { type FlagValues, number, text, texts, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
+import { isTimeOver, minutesFlag } from '../../harness/time-limit.js'
 import { buildRevision } from '../../releases/builds.js'
 import { whyNoSlowDisk } from '../../support/slow/disk.js'
 import { classpathFlags } from '../broker.js'
@@ -27,6 +28,7 @@ import { findExcess, findJudged } from './verdict.js'
 const FLAGS = {
   seed: number('the first seed', 1),
   count: number('the number of seeds (default 3, or none with --rows or --only)'),
+  minutes: minutesFlag('seeds', '--count'),
   lasting: toggle('draw faults of 15 s instead of 0.5 to 5 s'),
   rows: toggle('run all of the fixed scenarios above'),
   build: text('DIR', 'run the Ottla that is built or installed in DIR'),
@@ -113,6 +115,20 @@ async function judgeRow({ zero }: Row, outcome: Promise<Outcome>): Promise<strin
   return Object.keys((await outcome).counts).filter(name => zero.test(name))
 }
 
+/** Yields the fixed scenarios, and then the seeds. With `minutes`, at least one seed runs. */
+function* planTrials(
+  rows: readonly string[],
+  { seed, count = rows.length > 0 ? 0 : 3, minutes, lasting }: FlagValues<typeof FLAGS>,
+): Iterable<{ name: string; row?: Row; scenario: Scenario }> {
+  for (const name of rows) yield { name, row: ROWS[name]!, scenario: ROWS[name]!.scenario }
+  let started = 0
+  for (; minutes === undefined ? started < count : started === 0 || !isTimeOver(minutes); started++) {
+    yield { name: `seed ${seed + started}`, scenario: drawScenario(seed + started, lasting ? 'lasting' : 'short') }
+  }
+  const repeat = `--seed ${seed} --count ${started}${lasting ? ' --lasting' : ''}`
+  if (started > 0) console.log(`${started} seeds were started. To repeat them: ${repeat}`)
+}
+
 export const suite = defineSuite({
   about: `Runs a crowd of default clients through a fault of a node, disk or link, on three nodes in network namespaces.
 A seed draws the fault and the load. Where a count is not zero, the seed also runs on Apache Kafka, and fails if that
@@ -128,17 +144,7 @@ count is above Kafka's twice. Needs Linux and root. These fixed scenarios have f
     const installed = await install()
     const tested = flags.kafka ? 'Kafka' : 'Ottla'
     const rows = flags.rows || isNarrowed ? parts : []
-    const seeds = Array.from({ length: flags.count ?? (rows.length > 0 ? 0 : 3) }, (_, index) => flags.seed + index)
-    const trials = [
-      ...rows.map(name => ({ name, row: ROWS[name], scenario: ROWS[name]!.scenario })),
-      ...seeds.map(seed => ({
-        name: `seed ${seed}`,
-        row: undefined,
-        scenario: drawScenario(seed, flags.lasting ? 'lasting' : 'short'),
-      })),
-    ]
-
-    await inParallel(trials, flags.jobs, async ({ name, row, scenario }) => {
+    await inParallel(planTrials(rows, flags), flags.jobs, async ({ name, row, scenario }) => {
       const whyNot = FAULTS[scenario.fault].slowDisk === undefined ? null : whyNoSlowDisk()
       if (whyNot !== null) return console.log(`SKIPPED ${name}: ${whyNot}`)
       const lines: string[] = []

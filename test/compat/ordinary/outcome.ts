@@ -1,4 +1,5 @@
 /** The outcome of a story, and the rules by which one outcome is worse than another. */
+import { type Finding, Ledger, valuesOf } from '../../support/ledger/ledger.js'
 
 /** Numbers of records by client. A client without any is left out. */
 export type Counts = Readonly<Record<string, number>>
@@ -48,22 +49,26 @@ const DISK_ALLOWANCE_KIB = 512
 
 /** Counts a phase. `missed` has an entry for each consumer, and `storedKeys` is what a new consumer has read. */
 export function tallyPhase(batches: readonly Sent[], missed: Counts, storedKeys: readonly string[]): PhaseOutcome {
-  const copies = new Map<string, number>()
-  for (const key of storedKeys) copies.set(key, (copies.get(key) ?? 0) + 1)
-  const records = batches.flatMap(batch => batch.keys.map(key => ({ ...batch, copies: copies.get(key) ?? 0 })))
-  const acknowledged = records.filter(record => record.isAcknowledged)
+  const batchOf = new Map(batches.flatMap(batch => batch.keys.map(key => [key, batch] as const)))
+  const records = [...batchOf.values()]
+  const stored = storedKeys.filter(key => batchOf.has(key))
+  const ledger = new Ledger('the phase', { originOf: key => batchOf.get(key)! })
+  for (const [key, { isAcknowledged }] of batchOf) if (isAcknowledged) ledger.acknowledge(key)
+  const findings = ledger.check(stored.entries())
+  const countFound = (kind: Finding['kind']) =>
+    countByProducer([...new Set(valuesOf(findings, kind))].map(key => batchOf.get(key)!))
   const consumers = Object.entries(missed)
 
   return {
     totals: {
       sent: records.length,
-      stored: records.filter(record => record.copies > 0).length,
-      delivered: Object.fromEntries(consumers.map(([name, count]) => [name, acknowledged.length - count])),
+      stored: new Set(stored).size,
+      delivered: Object.fromEntries(consumers.map(([name, count]) => [name, ledger.acknowledged.length - count])),
     },
     failed: countByProducer(records.filter(record => !record.isAcknowledged)),
     missed: Object.fromEntries(consumers.filter(([, count]) => count > 0)),
-    lost: countByProducer(acknowledged.filter(record => record.copies === 0)),
-    duplicated: countByProducer(records.filter(record => record.copies > 1 && !record.mayRepeat)),
+    lost: countFound('lost'),
+    duplicated: countFound('duplicated'),
   }
 }
 

@@ -18,7 +18,7 @@ import { READ_COMMITTED } from '../../sim/client/reader.js'
 import { Crash, Fenced, MustAbort, TransactionalProducer } from '../../sim/client/transactional-producer.js'
 import type { SeededRandom } from '../../support/random.js'
 import { eventually } from '../../support/wait.js'
-import { Ledger } from './ledger.js'
+import { TopicLedger } from './ledger.js'
 import { SETTLE_MS, type Site } from './site.js'
 
 const INTERVAL_MS = 60
@@ -98,7 +98,7 @@ async function writeCompacted({ site, random, say, progress, signal }: Stage) {
 
 /** Deletes and creates three topics in turn, so that each cut meets new topics whose names had other records before. */
 async function recreateTopics({ site: { client }, random, progress, signal }: Stage) {
-  const ledgers: Ledger[] = []
+  const ledgers: TopicLedger[] = []
   const deletedIds: string[] = []
   for (let turn = 0; !signal.aborted; turn = (turn + 1) % 3) {
     const old = ledgers[turn]
@@ -107,7 +107,7 @@ async function recreateTopics({ site: { client }, random, progress, signal }: St
       await old.delete()
       deletedIds.push(old.topicId)
     }
-    const ledger = await Ledger.create(client, `recreated-${turn}`, deletedIds)
+    const ledger = await TopicLedger.create(client, `recreated-${turn}`, deletedIds)
     ledgers[turn] = ledger
     for (let left = 1 + random.below(5); left > 0; left--) {
       await ledger.write(100)

@@ -5,8 +5,9 @@ import { dirname, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import type { TestNode } from '../../harness/node.js'
+import { isTimeOver } from '../../harness/time-limit.js'
 import { SeededRandom } from '../../support/random.js'
-import { Ledger } from './ledger.js'
+import { TopicLedger } from './ledger.js'
 import { Load } from './load.js'
 import { type Setting, Site } from './site.js'
 import { type FileSystem, Volume } from './volume.js'
@@ -21,10 +22,14 @@ const FLOOD_BATCH_BYTES = 240 * 1024
 
 export interface Life {
   readonly name: string
+  /** The part of the suite, which chooses the number of nodes. */
+  readonly part: string
   readonly nodes: number
   readonly fileSystem: FileSystem
   readonly isOnDisk: boolean
   readonly cuts: number
+  /** The life ends before it has had all of its cuts if the command has run for this long. */
+  readonly minutes: number | undefined
   readonly seed: number
 }
 
@@ -43,13 +48,13 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
 
   const story: string[] = []
   try {
-    for (let round = 0; story.length < life.cuts; round++) {
+    for (let round = 0; story.length < life.cuts && (round === 0 || !isTimeOver(life.minutes)); round++) {
       // The rounds follow a pattern, so that even three cuts have each kind.
       const nodes = round % 3 === 1 ? [random.pick(site.nodes)] : site.nodes
       const ids = nodes.map(({ id }) => id).join('+')
+      story.push(ids)
       const verifyFlood = round % 4 === 1 ? await floodJournal(site, `flood-${round}`, random) : null
       if (verifyFlood === null) await pause(random.below(WRITING_MS_MAX))
-      story.push(ids)
       await site.cutPower(nodes)
 
       if (round % 4 === 0 && story.length < life.cuts) {
@@ -66,8 +71,11 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
     }
     return await load.verify()
   } catch (error) {
-    console.log(`${life.name} has failed after cuts of these nodes: ${story.join(', ')}`)
+    console.log(`${life.name} has failed at or after the last cut of these nodes: ${story.join(', ')}`)
     throw error
+  } finally {
+    const flags = `--only ${life.part} --seed ${life.seed} --cuts ${story.length}${life.isOnDisk ? ' --on-disk' : ''}`
+    console.log(`${life.name}: ${story.length} cuts ran. To repeat them: ${flags}`)
   }
 }
 
@@ -76,7 +84,7 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
  * under way when this resolves. Returns a function that checks and deletes the topics.
  */
 async function floodJournal({ client }: Site, name: string, random: SeededRandom): Promise<() => Promise<void>> {
-  const ledgers = await Promise.all([1, 2, 3, 4].map(number => Ledger.create(client, `${name}-${number}`)))
+  const ledgers = await Promise.all([1, 2, 3, 4].map(number => TopicLedger.create(client, `${name}-${number}`)))
   let batchesLeft = FLOOD_BATCHES_MIN + random.below(FLOOD_BATCHES_MIN)
   const writers = ledgers.map(async ledger => {
     while (batchesLeft-- > 0) await ledger.write(FLOOD_BATCH_BYTES)

@@ -9,7 +9,7 @@ import { valueOr } from '#storage/control-flow.js'
 import { type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { run, runOrThrow } from '../../harness/process.js'
 import { until } from '../../support/wait.js'
-import { Ledger } from './ledger.js'
+import { TopicLedger } from './ledger.js'
 import { SETTLE_MS, type Setting, Site } from './site.js'
 import { Volume } from './volume.js'
 
@@ -21,7 +21,7 @@ export async function surviveFailedSync(context: SuiteContext, bytes: number, se
   const { volume, pool } = await Volume.createThin(context, join(temporaryFolder(context, 'power'), 'volume'))
   const site = await Site.start(context, `failed-sync-${bytes}`, [volume], setting)
   const node = site.nodes[0]!
-  const ledger = await Ledger.create(site.client, 'orders')
+  const ledger = await TopicLedger.create(site.client, 'orders')
   for (let count = 0; count < RECORDS; count++) await ledger.write(bytes)
 
   pool.fill(0)
@@ -55,12 +55,12 @@ export async function surviveClosedFile(context: SuiteContext, dropsPages: boole
   const node = site.nodes[0]!
   await node.stop()
   await node.start({ wrapper: ['prlimit', `--nofile=${DESCRIPTORS}`] })
-  const ledger = await Ledger.create(site.client, 'orders')
+  const ledger = await TopicLedger.create(site.client, 'orders')
   for (let count = 0; count < RECORDS; count++) await ledger.write(16_384)
 
   const segment = join(node.data, 'orders-0', '00000000000000000000.log')
   for (let count = 0; isOpenIn(node.program.pid, segment); count++)
-    await (await Ledger.create(site.client, `other-${count}`)).write(1)
+    await (await TopicLedger.create(site.client, `other-${count}`)).write(1)
   node.freeze()
   pool.fill(0)
   assert.notEqual((await run('sync', ['--data', segment])).code, 0, 'the write-back must fail')

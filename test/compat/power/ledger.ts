@@ -7,7 +7,8 @@ import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { type ClusterClient, RefusedError } from '../../chaos/cluster-client.js'
 import { createTopic } from '../../chaos/scene.js'
-import { recordsFrom } from '../../support/clients/partition-requests.js'
+import { Ledger } from '../../support/ledger/ledger.js'
+import { readLog } from '../../support/ledger/read-log.js'
 import { until } from '../../support/wait.js'
 import { SETTLE_MS } from './site.js'
 
@@ -15,28 +16,38 @@ import { SETTLE_MS } from './site.js'
  * A topic with one partition, and the records that were acknowledged in it. Requests name the topic by its id, so they
  * never reach an earlier topic of the same name.
  */
-export class Ledger {
+export class TopicLedger {
   readonly name: string
   readonly topicId: string
-  /** The values by offset. */
-  readonly acknowledged = new Map<number, string>()
   readonly #client: ClusterClient
+  #ledger: Ledger
   #sent = 0
 
   private constructor(client: ClusterClient, name: string, topicId: string) {
     this.#client = client
     this.name = name
     this.topicId = topicId
+    this.#ledger = this.#createLedger()
+  }
+
+  /** The values by offset. */
+  get acknowledged(): ReadonlyMap<number, string> {
+    return this.#ledger.toldRecords()
+  }
+
+  /** Gives up the records that were acknowledged so far. */
+  forget(): void {
+    this.#ledger = this.#createLedger()
   }
 
   /** `deletedIds`: the earlier topics of this name, which a broker that is behind may still report. */
-  static async create(client: ClusterClient, name: string, deletedIds: readonly string[] = []): Promise<Ledger> {
+  static async create(client: ClusterClient, name: string, deletedIds: readonly string[] = []): Promise<TopicLedger> {
     await createTopic({ client }, name, 1)
     const topicId = await client.until(`a new id of ${name}`, SETTLE_MS, async () => {
       const { errorCode, topicId } = (await client.refresh([name])).topics[0]!
       return errorCode === ErrorCode.NONE && !deletedIds.includes(topicId!) ? topicId! : null
     })
-    return new Ledger(client, name, topicId)
+    return new TopicLedger(client, name, topicId)
   }
 
   /** Writes one record, and repeats it until it is acknowledged. Returns its offset. */
@@ -53,27 +64,17 @@ export class Ledger {
     const { responses } = await (await this.#leader()).send(Produce, 13, { acks: -1, timeoutMs: 5000, topicData })
     const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!
     if (errorCode !== ErrorCode.NONE) throw new RefusedError('Produce', errorCode)
-    assert(!this.acknowledged.has(baseOffset), `offset ${baseOffset} of ${this.name} was acknowledged twice`)
-    this.acknowledged.set(baseOffset, value)
+    const conflict = this.#ledger.acknowledge(value, baseOffset)
+    assert(conflict === null, conflict?.text)
     return baseOffset
   }
 
   /** Returns the values of all records by offset. */
-  async read(): Promise<Map<number, string>> {
-    const found = new Map<number, string>()
-    for (let next = 0; ;) {
-      const { records, highWatermark } = await this.#client.until(`${this.name} at ${next}`, SETTLE_MS, () =>
-        this.#fetch(next),
-      )
-      for (const { offset, text } of recordsFrom(records, next)) {
-        found.set(offset, text)
-        next = offset + 1
-      }
-      if (next >= highWatermark) return found
-    }
+  read(): Promise<Map<number, string>> {
+    return readLog(this.name, next => this.#client.until(`${this.name} at ${next}`, SETTLE_MS, () => this.#fetch(next)))
   }
 
-  /** Throws unless the topic has each acknowledged record at its offset, and no record of another topic. */
+  /** Throws unless the topic has each acknowledged record at its offset, and no duplicate or record of another topic. */
   async verify(): Promise<void> {
     // The high watermark of a new or a former leader may be behind, so one more record marks the end.
     const last = await this.write(1)
@@ -83,10 +84,7 @@ export class Ledger {
       values => values.has(last),
       options,
     )
-    const lost = [...this.acknowledged].filter(([offset, value]) => found.get(offset) !== value)
-    assert(lost.length === 0, `${this.name} has lost ${lost.length} of ${this.acknowledged.size} acknowledged records`)
-    const foreign = [...found.values()].filter(value => !value.startsWith(this.topicId))
-    assert.deepEqual(foreign, [], `${this.name} has records of another topic`)
+    this.#ledger.verify(found)
   }
 
   async delete(): Promise<void> {
@@ -97,6 +95,11 @@ export class Ledger {
       if (errorCode !== ErrorCode.NONE && errorCode !== ErrorCode.UNKNOWN_TOPIC_ID)
         throw new RefusedError('DeleteTopics', errorCode)
     })
+  }
+
+  /** Each attempt has its own value. One that has timed out may be appended after a later one, so any order is fine. */
+  #createLedger(): Ledger {
+    return new Ledger(this.name, { originOf: value => (value.startsWith(this.topicId) ? {} : null) })
   }
 
   async #fetch(fetchOffset: number) {

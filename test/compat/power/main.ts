@@ -4,6 +4,7 @@ import { check, inParallel, part } from '../../harness/checks.js'
 import { MATCH, number, text, texts, toggle } from '../../harness/flags.js'
 import { propertiesOf } from '../../harness/node.js'
 import { defineSuite } from '../../harness/suite.js'
+import { isTimeOver, minutesFlag } from '../../harness/time-limit.js'
 import { buildRevision } from '../../releases/builds.js'
 import { builtOttla, installPrograms, withoutJava } from '../mixed/programs.js'
 import { confluentPython } from '../suites/confluent.js'
@@ -36,6 +37,7 @@ root.`,
   },
   flags: {
     cuts: number('the number of cuts, which the parts one and three share', 12),
+    minutes: minutesFlag('cuts', '--cuts'),
     seed: number('the seed for the moments of the cuts and for the load', 1),
     jobs: number('the number of clusters that run at the same time', 2),
     'on-disk': toggle('keep the volumes on disk instead of in memory, so that more cuts meet a running sync'),
@@ -65,12 +67,6 @@ root.`,
     if (sample !== undefined)
       return await check(context, `write ${sample}`, () => writeSample(context, sample, setting))
 
-    const sizes = Object.entries(NODES).filter(([name]) => parts.includes(name))
-    await inParallel(planLives(sizes, fileSystems, flags), flags.jobs, life => {
-      const name = `${life.name}: ${life.cuts} cuts on ${life.fileSystem} with seed ${life.seed} lose nothing`
-      return part(context, '', own => check(own, name, () => runLife(own, life, setting)))
-    })
-
     for (const [size, bytes] of parts.includes('failed-sync')
       ? Object.entries({ small: 16_384, large: LARGE_BYTES })
       : []) {
@@ -98,6 +94,14 @@ root.`,
       const programs = { ...(await installPrograms()), ottla }
       await checkOtherProgram(context, { name: 'Kafka', as: { kind: 'kafka' } }, { ...setting, programs })
     }
+
+    // The lives come last, so that they get the time that the other parts have left of --minutes.
+    const sizes = Object.entries(NODES).filter(([name]) => parts.includes(name))
+    await inParallel(planLives(sizes, fileSystems, flags), flags.jobs, life => {
+      const cuts = life.minutes === undefined ? life.cuts : `up to ${life.cuts}`
+      const name = `${life.name}: ${cuts} cuts on ${life.fileSystem} with seed ${life.seed} lose nothing`
+      return part(context, '', own => check(own, name, () => runLife(own, life, setting)))
+    })
   },
 })
 
@@ -105,26 +109,26 @@ async function findProgram(name: string): Promise<string> {
   return existsSync(name) ? resolve(name) : (await buildRevision(name)).main
 }
 
-/** Divides the cuts evenly among lives, in which the sizes and the file systems alternate. */
-function planLives(
+/**
+ * Yields lives in which the sizes and the file systems alternate. They share the cuts evenly. With `minutes`, each size
+ * gets one life, and more follow until the time is over.
+ */
+function* planLives(
   sizes: readonly [name: string, nodes: number][],
   fileSystems: readonly FileSystem[],
-  { cuts, seed, 'on-disk': isOnDisk }: { cuts: number; seed: number; 'on-disk': boolean },
-): Life[] {
-  if (sizes.length === 0) return []
-  const rounds = Math.ceil(cuts / sizes.length / CUTS_PER_LIFE_MAX)
-  const count = rounds * sizes.length
-  return Array.from({ length: count }, (_, at) => {
+  flags: { cuts: number; minutes: number | undefined; seed: number; 'on-disk': boolean },
+): Iterable<Life> {
+  if (sizes.length === 0) return
+  const { minutes, 'on-disk': isOnDisk } = flags
+  const count =
+    minutes === undefined ? Math.ceil(flags.cuts / sizes.length / CUTS_PER_LIFE_MAX) * sizes.length : Infinity
+  for (let at = 0; at < count && (at < sizes.length || !isTimeOver(minutes)); at++) {
     const [round, index] = [Math.floor(at / sizes.length), at % sizes.length]
-    const [name, nodes] = sizes[index]!
-    const fileSystem = fileSystems[(seed + round + index) % fileSystems.length]!
-    return {
-      name: `${name}-${round + 1}`,
-      nodes,
-      fileSystem,
-      isOnDisk,
-      cuts: Math.floor((cuts + at) / count),
-      seed: seed + at,
-    }
-  })
+    const [part, nodes] = sizes[index]!
+    // The seed alone chooses the file system, so that one life can be repeated. An odd step makes them alternate.
+    const seed = flags.seed + 3 * round + index
+    const fileSystem = fileSystems[seed % fileSystems.length]!
+    const cuts = minutes === undefined ? Math.floor((flags.cuts + at) / count) : CUTS_PER_LIFE_MAX
+    yield { name: `${part}-${round + 1}`, part, nodes, fileSystem, isOnDisk, cuts, minutes, seed }
+  }
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { check, part, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import type { TestNode } from '../../harness/node.js'
 import { runOrThrow } from '../../harness/process.js'
-import { Ledger } from './ledger.js'
+import { TopicLedger } from './ledger.js'
 import { type Setting, Site } from './site.js'
 import { Volume } from './volume.js'
 
@@ -18,12 +18,12 @@ export interface OtherProgram {
 }
 
 export async function checkOtherProgram(parent: SuiteContext, other: OtherProgram, setting: Setting): Promise<void> {
-  const scenario = (name: string, body: (site: Site, ledger: Ledger) => Promise<unknown>) =>
+  const scenario = (name: string, body: (site: Site, ledger: TopicLedger) => Promise<unknown>) =>
     part(parent, '', context =>
       check(context, name, async () => {
         const volume = await Volume.createInMemory(context, join(temporaryFolder(context, 'power'), 'volume'), 'ext4')
         const site = await Site.start(context, name.replaceAll(/\W+/g, '-'), [volume], setting)
-        const ledger = await Ledger.create(site.client, 'orders')
+        const ledger = await TopicLedger.create(site.client, 'orders')
         for (let count = 0; count < RECORDS; count++) await ledger.write(BYTES)
         return await body(site, ledger)
       }),
@@ -46,7 +46,7 @@ export async function checkOtherProgram(parent: SuiteContext, other: OtherProgra
       const missing = ledger.acknowledged.size - (await ledger.read()).size
       assert(missing > 0, 'the segment has all records, so this scenario does not test the journal')
       // The other program gives the same offsets to other records. It writes fewer, so the journal reaches further.
-      ledger.acknowledged.clear()
+      ledger.forget()
       await ledger.write(BYTES)
       const written = await ledger.read()
       await node[ending]()

@@ -5,7 +5,7 @@ import { responds } from '../../../harness/wire.js'
 import { commandsFor } from '../../../src/cli/admin/run.js'
 import { eventually } from '../../../support/wait.js'
 import { exited, PATIENCE_MS, type Site } from '../site.js'
-import { type IsStated, Ledger, type RunClient } from './ledger.js'
+import { ClusterLedger, type IsStated, type RunClient } from './ledger.js'
 
 const USAGE = 2
 const POLL_MS = 500
@@ -18,7 +18,7 @@ export class Refusal extends Error {
 /** The person who follows a procedure, and answers each question with yes. */
 export class Operator {
   readonly site: Site
-  readonly ledger = new Ledger((line, input) => this.runClient(line, input))
+  readonly ledger = new ClusterLedger((line, input) => this.runClient(line, input))
   /** The text of all questions that were accepted with `confirm`. */
   questions = ''
   /** Whether the applications write to the topic `orders` after each step. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { Program } from '../../../harness/program.js'
+import { Ledger } from '../../../support/ledger/ledger.js'
 
 export const RECORD_BYTES = 1000
 const INTERVAL_MS = 50
@@ -41,15 +42,14 @@ export class Writer {
 
   /** Throws unless the partitions have each record once, in the order in which it was written. */
   assertComplete(partitions: readonly (readonly string[])[]): void {
-    const numbers = partitions.map(values => values.filter(value => /^\d+$/.test(value)).map(Number))
-    for (const some of numbers) {
-      const at = some.findIndex((number, index) => index > 0 && number <= some[index - 1]!)
-      assert.equal(at, -1, `record ${some[at]} comes after ${some[at - 1]}`)
-    }
-    const all = numbers.flat().sort((a, b) => a - b)
-    const at = all.findIndex((number, index) => number !== index)
-    assert.equal(at, -1, `record ${at} is missing, or the one before is there twice`)
-    assert.equal(all.length, this.written)
+    // kcat chooses the partitions, so one ledger has the whole topic, and the order counts within each partition.
+    const numbered = partitions.map(values => values.filter(value => /^\d+$/.test(value)))
+    const places = new Map(numbered.flatMap((values, p) => values.map(value => [value, `partition ${p}`] as const)))
+    const originOf = (value: string) =>
+      Number(value) < this.written ? { order: { writer: places.get(value)!, number: Number(value) } } : null
+    const ledger = new Ledger('the tiered topic', { originOf })
+    for (let number = 0; number < this.written; number++) ledger.acknowledge(String(number))
+    ledger.verify(numbered.flat().entries())
   }
 
   #write(count: number): void {
