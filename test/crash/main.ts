@@ -16,6 +16,7 @@ import { isTimeOver, minutesFlag } from '../harness/time-limit.js'
 import { IO_MODES } from '../support/disks/io-modes.js'
 import { SeededRandom, testSeed } from '../support/random.js'
 import { spawnBroker } from '../support/spawned-broker.js'
+import { waitFor } from '../support/wait.js'
 import { StalledKills } from './stalled-kills.js'
 import { connectPeer, PartitionWriters } from './writer.js'
 
@@ -99,6 +100,21 @@ async function expectOffset(peer: Peer): Promise<void> {
   }
 }
 
+/** Waits until each partition has acknowledged another record, and the group another commit. */
+async function untilProgress(broker: TestNode, writers: readonly PartitionWriters[]): Promise<void> {
+  const read = () => [committed, ...writers.map(({ ledger }) => ledger.acknowledged.length)]
+  const before = read()
+  await waitFor('acknowledged records and commits', () => {
+    broker.program.assertRunning()
+    expectNoFailure(writers)
+    return read().every((count, at) => count > before[at]!)
+  })
+}
+
+function expectNoFailure(writers: readonly PartitionWriters[]): void {
+  expectNone([...commitFailures, ...writers.flatMap(writer => writer.failures)])
+}
+
 function expectNone(failures: readonly string[]): void {
   assert.ok(failures.length === 0, failures.slice(0, 20).join('\n'))
 }
@@ -129,7 +145,11 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
   admin.close()
 
   let round = 0
-  context.defer(() => console.log(`${round} rounds ran. To repeat them: --seed ${random.seed} --rounds ${round}`))
+  context.defer(() =>
+    console.log(
+      `${round} rounds ran, with ${acknowledged()} records. To repeat them: --seed ${random.seed} --rounds ${round}`,
+    ),
+  )
   await step(context, 'the broker runs until each kill, and starts again', async () => {
     while (round < rounds && (round === 0 || !isTimeOver(flags.minutes))) {
       round++
@@ -139,6 +159,8 @@ async function crashAndCheck(context: SuiteContext, flags: FlagValues<typeof FLA
         commitOffsets(port, random, () => isOver),
         createTopic(port, `created-${round}`),
       ]
+      // The other rounds may kill a broker that has not yet answered. On a busy machine, they acknowledge nothing.
+      if (round % 2 === 1) await untilProgress(broker, writers)
       await pause(LOAD_MS_MIN + random.below(LOAD_MS_SPREAD))
       broker.program.assertRunning()
       await (stalling === null ? kill() : stalling.killDuringStall(acknowledged, kill))
@@ -164,9 +186,7 @@ async function checkState(context: SuiteContext, broker: TestNode, writers: read
     await check(context, `partition ${partition} has every acknowledged record`, () => writer.verify(reader))
   }
   reader.close()
-  await check(context, 'the clients get no unexpected error', () =>
-    expectNone([...commitFailures, ...writers.flatMap(writer => writer.failures)]),
-  )
+  await check(context, 'the clients get no unexpected error', () => expectNoFailure(writers))
   await check(context, 'the broker ends with status 0 after SIGTERM', async () => assert.equal(await broker.end(), 0))
 }
 
