@@ -8,6 +8,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { join } from 'node:path'
 import { BUILT_OTTLA } from '../../harness/node.js'
 import { describeEnd, run, runOrThrow } from '../../harness/process.js'
+import { codeBlocks } from '../../support/markdown.js'
 import { eventually } from '../../support/wait.js'
 import { pythonPackages } from '../cache.js'
 import { kafkaClasspath, mavenPackages } from '../java.js'
@@ -34,8 +35,7 @@ def test_crash(ottla):
 /** Makes a project with the code blocks whose first line names a file. */
 function projectIn(directory: string) {
   const page = readFileSync('docs/testing/http-controls.md', 'utf8')
-  const files = [...page.matchAll(/^```\w+\n((?:#|\/\/) (\w+\.\w+)\n.*?)^```$/gms)]
-  for (const [, text, name] of files) writeFileSync(join(directory, name!), text!)
+  for (const { fileName, code } of codeBlocks(page)) if (fileName) writeFileSync(join(directory, fileName), code)
   const [bin, temporary] = [join(directory, 'node_modules', '.bin'), join(directory, 'temporary')]
   for (const folder of [bin, temporary]) mkdirSync(folder, { recursive: true })
   writeFileSync(join(directory, 'package.json'), '{}')

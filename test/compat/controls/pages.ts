@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { BUILT_OTTLA } from '../../harness/node.js'
 import { run, runOrThrow } from '../../harness/process.js'
+import { codeBlocks } from '../../support/markdown.js'
 import { succeeds, systemPackages } from '../cache.js'
 import { jaas } from '../jaas.js'
 import { loadKafkajs } from './kafkajs.js'
@@ -16,14 +17,12 @@ import type { Checks, StartedNodes } from './started-node.js'
  * the name of a Java file are left to fixtures.ts.
  */
 function examplesOf<Language extends string>(page: string, languages: Language[]): Record<Language, string> {
-  const blocks = [...readFileSync(`docs/testing/${page}`, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].filter(
-    ([, , code]) => !/^\/\/ \w+\.java\n/.test(code!),
+  const blocks = codeBlocks(readFileSync(`docs/testing/${page}`, 'utf8')).filter(
+    one => !one.fileName?.endsWith('.java'),
   )
-  assert.deepEqual(
-    blocks.map(([, language]) => language),
-    languages,
-  )
-  return Object.fromEntries(blocks.map(([, language, code]) => [language, code]))
+  const found = blocks.map(({ language }) => language)
+  assert.deepEqual(found, languages)
+  return Object.fromEntries(blocks.map(({ language, code }) => [language, code])) as Record<Language, string>
 }
 
 const seedExamples = () => examplesOf('seed.md', ['yaml', 'sh', 'json', 'yml', 'text'])

@@ -2,8 +2,8 @@ import { symlinkSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { dirname, join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
-import type { Project } from '../../install/package.js'
-import { installed, succeeds, systemPackages } from '../cache.js'
+import { installed, nodeOfVersion, succeeds, systemPackages } from '../cache.js'
+import { type Project, projectIn } from '../packed/project.js'
 import { versions } from '../versions.js'
 
 export const CONFLUENT_CLIENT = '@confluentinc/kafka-javascript'
@@ -12,10 +12,12 @@ const BUILD_MS_MAX = 1_800_000
 const LEFT_OUT = ['optimization', 'debug-symbols', 'ssl', 'gssapi', 'curl', 'zlib', 'zstd', 'lz4-ext']
 
 /**
- * Adds Confluent's JavaScript client and serializers to a project. The client's install script downloads a binary from
- * GitHub. This compiles the sources in the package instead, which needs only the registry of npm.
+ * Returns a project within `outer` that also has Confluent's JavaScript client and serializers. The client's install
+ * script downloads a binary from GitHub. This compiles the package's sources instead, which needs only npm's registry.
  */
-export async function addConfluentClient({ folder, node }: Project): Promise<void> {
+export async function withConfluentClient(outer: Project): Promise<Project> {
+  // The npm package of Node.js has the headers with which the client is compiled.
+  const node = await nodeOfVersion(versions.node)
   await systemPackages([{ packages: ['g++', 'make', 'python3'], present: () => succeeds('g++', ['--version']) }])
   const folderIn = (directory: string): string => join(directory, 'node_modules', CONFLUENT_CLIENT)
   const spec = [versions.confluentJavascript, versions.confluentRegistry, versions.node]
@@ -41,5 +43,7 @@ export async function addConfluentClient({ folder, node }: Project): Promise<voi
         .join(' '),
     })
   })
-  symlinkSync(join(directory, 'node_modules'), join(folder, 'node_modules'))
+  const project = projectIn(join(outer.folder, 'confluent'), node)
+  symlinkSync(join(directory, 'node_modules'), join(project.folder, 'node_modules'))
+  return project
 }

@@ -3,12 +3,10 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { publish } from '../../bench/page.js'
 import { median } from '../../bench/works.js'
-import type { Project } from '../../install/package.js'
-import type { Step } from '../../install/steps.js'
-import { versions } from '../versions.js'
+import type { Project } from '../packed/project.js'
 
 const TEMPLATES = 'test/compat/manual/files'
-const WORKERS = 8
+export const WORKERS = 8
 /** Resident memory also has about 50 MB of Node.js itself, which all workers share. */
 const PRIVATE_MB_MAX = 100
 /** Vitest keeps each file and V8 compiles more code: 0.2 MB per file. A broker that stays in memory adds 0.5 MB. */
@@ -40,37 +38,36 @@ const RUNS: readonly Run[] = [
 ]
 
 /** Runs many test files in parallel, with a broker each. */
-export function workersStep(createProject: (name: string) => Project): Step {
-  const run = async () => {
-    const rows = [
-      '| Workers | Files | Time | Peak resident memory of a worker | Without shared program code |',
-      '|---|---|---|---|---|',
-    ]
-    for (const [index, one] of RUNS.entries()) {
-      const startedAt = Date.now()
-      const reports = await runFiles(createProject(`workers-${index}`), one)
-      const seconds = Math.round((Date.now() - startedAt) / 1000)
-      const highest = (field: keyof Report) => Math.round(Math.max(...reports.map(report => report[field])))
-      rows.push(`| ${one.name} | ${one.files} | ${seconds} s | ${highest('peakMb')} MB | ${highest('privateMb')} MB |`)
-      assert.ok(highest('privateMb') < PRIVATE_MB_MAX, `a worker needs too much memory: ${rows.at(-1)}`)
-      if (one.flags === REUSED) {
-        const growth = growthMb(reports)
-        process.stdout.write(`${one.name}: live memory grows by ${growth.toFixed(2)} MB per file\n`)
-        assert.ok(growth < GROWTH_MB_MAX, 'closed brokers stay in memory')
-      }
+export async function checkWorkers(createProject: (template: string) => Promise<Project>): Promise<void> {
+  const rows = [
+    '| Workers | Files | Time | Peak resident memory of a worker | Without shared program code |',
+    '|---|---|---|---|---|',
+  ]
+  for (const one of RUNS) {
+    const project = await createProject(TEMPLATES)
+    const startedAt = Date.now()
+    const reports = await runFiles(project, one)
+    const seconds = Math.round((Date.now() - startedAt) / 1000)
+    const highest = (field: keyof Report) => Math.round(Math.max(...reports.map(report => report[field])))
+    rows.push(`| ${one.name} | ${one.files} | ${seconds} s | ${highest('peakMb')} MB | ${highest('privateMb')} MB |`)
+    assert.ok(highest('privateMb') < PRIVATE_MB_MAX, `a worker needs too much memory: ${rows.at(-1)}`)
+    if (one.flags === REUSED) {
+      const growth = growthMb(reports)
+      process.stdout.write(`${one.name}: live memory grows by ${growth.toFixed(2)} MB per file\n`)
+      assert.ok(growth < GROWTH_MB_MAX, 'closed brokers stay in memory')
     }
-    publish(null, rows.join('\n'), 'The highest values of all workers', { nodeVersion: versions.node })
   }
-  return { name: `test files in ${WORKERS} workers of Vitest`, run }
+  publish(null, rows.join('\n'), 'The highest values of all workers', { nodeVersion: process.versions.node })
 }
 
 async function runFiles({ folder, run }: Project, { files, flags }: Run): Promise<Report[]> {
   const temporary = join(folder, 'temporary')
   mkdirSync(temporary)
-  copyFileSync(join(TEMPLATES, 'report.mjs'), join(folder, 'report.mjs'))
-  const template = join(TEMPLATES, 'with-broker.mjs')
+  const template = join(folder, 'with-broker.mjs')
   for (let file = 0; file < files; file++) copyFileSync(template, join(folder, `${file}.test.mjs`))
-  await run(['npx', 'vitest', 'run', '--pool=forks', `--maxWorkers=${WORKERS}`, ...flags], { TMPDIR: temporary })
+  await run(['npx', 'vitest', 'run', '--pool=forks', `--maxWorkers=${WORKERS}`, ...flags], {
+    env: { TMPDIR: temporary },
+  })
   assert.deepEqual(
     readdirSync(temporary).filter(name => name.startsWith('ottla-')),
     [],

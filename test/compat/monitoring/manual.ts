@@ -4,18 +4,19 @@ import { check, type SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { fieldsAt, startMockCollector } from '../../src/services/metrics/mock-collector.js'
+import { codeBlocks } from '../../support/markdown.js'
 import type { MonitoredNode } from './nodes.js'
 
 /** The examples of the manual in one language. */
 export function examples(language: string): string[] {
-  const blocks = [...readFileSync('docs/operate/monitoring.md', 'utf8').matchAll(/^```(\w+)\n(.*?)^```/gms)]
+  const blocks = codeBlocks(readFileSync('docs/operate/monitoring.md', 'utf8'))
   // test/src/services/http/health.test.ts checks the JSON, and the suite `telemetry` runs the text.
   assert.deepEqual(
-    blocks.map(block => block[1]).filter(name => name !== 'sh'),
+    blocks.map(block => block.language).filter(name => name !== 'sh'),
     ['json', 'yaml', 'yaml', 'text'],
     'test the new example',
   )
-  return blocks.filter(block => block[1] === language).map(block => block[2]!)
+  return blocks.filter(block => block.language === language).map(block => block.code)
 }
 
 export async function manualChecks(context: SuiteContext, node: MonitoredNode): Promise<void> {

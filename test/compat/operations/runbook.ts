@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { type Example, examplesOf } from '../manual/examples.js'
+import { type CodeBlock, examplesOf } from '../../support/markdown.js'
 import type { Machine } from './machine.js'
 
 /** The blocks of docs/operate/operations.md, and which of them have run. */
 export class Runbook {
   readonly #page = readFileSync('docs/operate/operations.md', 'utf8')
   readonly #blocks = examplesOf(this.#page)
-  readonly #used = new Set<Example>()
+  readonly #used = new Set<CodeBlock>()
 
   /** The text of a block of a section, counted from 0. */
   text(section: string, index: number): string {

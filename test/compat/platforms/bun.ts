@@ -1,21 +1,15 @@
 import { join } from 'node:path'
-import { run, runOrThrow } from '../../harness/process.js'
 import { npmPackages } from '../cache.js'
 import { versions } from '../versions.js'
-import type { Runtime } from './runtime.js'
+import { type Runtime, scenarioProject, scenarios } from './runtime.js'
 
 export const bun: Runtime = {
   about: 'Bun',
-  install: async () => {
-    const program = await bunProgram()
+  async checks(context) {
+    const [program, project] = [await bunProgram(), await scenarioProject(context)]
     return {
-      run: (script, options) => run(program, [script], options),
-      checks: [
-        {
-          name: 'bun test with fake timers',
-          run: async options => void (await runOrThrow(program, ['test', '--timeout=60000', './bun/'], options)),
-        },
-      ],
+      ...scenarios((script, options) => project.attempt([program, script], options)),
+      'bun test with fake timers': async () => void (await project.run([program, 'test', '--timeout=60000', './bun/'])),
     }
   },
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { copyFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { describeEnd, run, runOrThrow } from '../../harness/process.js'
+import { describeEnd } from '../../harness/process.js'
 import { npmPackages } from '../cache.js'
+import type { Project } from '../packed/project.js'
 import { bunProgram } from './bun.js'
-import type { ProjectCheck, Runtime } from './runtime.js'
+import { type Runtime, scenarioProject } from './runtime.js'
 
 const PACKAGES = { esbuild: '0.28.2', webpack: '5.114.3', vite: '8.4.6' }
 
@@ -27,35 +28,25 @@ const BUNDLES = [
 /** Bundled programs on Node.js. A bundler is no runtime, so it has checks but does not run the scenarios. */
 export const bundlers: Runtime = {
   about: 'programs that esbuild, webpack, Vite and Bun have bundled',
-  install: async () => {
-    const tools = {
-      BUNDLERS: await npmPackages('bundlers', PACKAGES),
-      BUN: await bunProgram(),
-    }
-    const node = process.execPath
-    return { checks: BUNDLES.map(name => bundleCheck(name, node, tools)) }
+  async checks(context) {
+    const tools = { BUNDLERS: await npmPackages('bundlers', PACKAGES), BUN: await bunProgram() }
+    const project = await scenarioProject(context)
+    return Object.fromEntries(BUNDLES.map(name => [name, () => checkBundle(project, name.split(' '), tools)]))
   },
 }
 
 /** A bundle works where the package is installed. Anywhere else it works too, or says what to do. */
-function bundleCheck(name: string, node: string, tools: Readonly<Record<string, string>>): ProjectCheck {
-  return {
-    name,
-    run: async options => {
-      const words = name.split(' ')
-      const file = `${words.join('-').replace('.', '-')}.${words[2] === 'esm' ? 'mjs' : 'cjs'}`
-      const bundle = join(options.cwd, 'out', file)
-      await runOrThrow(node, ['bundlers/bundle.cjs', bundle, ...words], { ...options, env: tools })
-      const installed = await runOrThrow(process.execPath, [bundle], options)
-      assert.equal(installed.stdout, 'ink 200\n', describeEnd(installed))
-      if (words.includes('external')) return
+async function checkBundle({ folder, run, attempt }: Project, words: string[], tools: Project['env']): Promise<void> {
+  const file = `${words.join('-').replace('.', '-')}.${words[2] === 'esm' ? 'mjs' : 'cjs'}`
+  const bundle = join(folder, 'out', file)
+  await run(['node', 'bundlers/bundle.cjs', bundle, ...words], { env: tools })
+  assert.equal(await run(['node', bundle]), 'ink 200\n')
+  if (words.includes('external')) return
 
-      const outside = dirname(options.cwd)
-      copyFileSync(bundle, join(outside, file))
-      const alone = await run(process.execPath, [file], { ...options, cwd: outside })
-      // webpack and Bun write the path of the package into the bundle, where it is still found on this machine.
-      if (alone.code === 0) assert.equal(alone.stdout, 'ink 200\n', describeEnd(alone))
-      else assert.match(alone.stderr, /^Error: ottla cannot find its files.*--external:ottla/m, describeEnd(alone))
-    },
-  }
+  const outside = dirname(folder)
+  copyFileSync(bundle, join(outside, file))
+  const alone = await attempt(['node', file], { cwd: outside })
+  // webpack and Bun write the path of the package into the bundle, where it is still found on this machine.
+  if (alone.code === 0) assert.equal(alone.stdout, 'ink 200\n', describeEnd(alone))
+  else assert.match(alone.stderr, /^Error: ottla cannot find its files.*--external:ottla/m, describeEnd(alone))
 }

@@ -1,46 +1,32 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
-import { describeEnd, run, runOrThrow } from '../../harness/process.js'
+import { describeEnd } from '../../harness/process.js'
 import { npmPackages } from '../cache.js'
+import type { Project } from '../packed/project.js'
 import { versions } from '../versions.js'
-import type { ProjectCheck, Runtime } from './runtime.js'
+import { type Runtime, scenarioProject, scenarios } from './runtime.js'
 
 /** The permissions that docs/reference/platforms.md names. */
 const PERMISSIONS = ['--allow-net', '--allow-read', '--allow-write', '--allow-env', '--allow-sys']
 
 export const deno: Runtime = {
   about: 'Deno',
-  install: async () => {
-    const program = await denoProgram()
+  async checks(context) {
+    const [program, project] = [await denoProgram(), await scenarioProject(context)]
     return {
-      run: (script, options) => run(program, ['run', '-A', script], options),
-      childArguments: ['run', '-A'],
-      checks: [
-        {
-          name: 'deno test with sanitizers',
-          run: async options => void (await runOrThrow(program, ['test', '-A', '--no-check', 'deno/'], options)),
-        },
-        permissionsCheck(program),
-      ],
+      ...scenarios((script, options) => project.attempt([program, 'run', '-A', script], options), ['run', '-A']),
+      'deno test with sanitizers': async () => void (await project.run([program, 'test', '-A', '--no-check', 'deno/'])),
+      'the documented permissions suffice, and the error names a missing one': () => checkPermissions(project, program),
     }
   },
 }
 
-function permissionsCheck(program: string): ProjectCheck {
-  const argumentsWith = (flags: readonly string[]) => ['run', '--no-prompt', ...flags, 'deno/permissions.mjs']
-  return {
-    name: 'the documented permissions suffice, and the error names a missing one',
-    run: async options => {
-      const allowed = await runOrThrow(program, argumentsWith(PERMISSIONS), options)
-      assert.match(allowed.stdout, /the scenario is complete/)
-      for (const missing of PERMISSIONS) {
-        const finished = await run(program, argumentsWith(PERMISSIONS.filter(flag => flag !== missing)), options)
-        assert.ok(
-          finished.code === 1 && finished.stderr.includes(missing),
-          `without ${missing}: ${describeEnd(finished)}`,
-        )
-      }
-    },
+async function checkPermissions({ run, attempt }: Project, program: string): Promise<void> {
+  const commandWith = (flags: readonly string[]) => [program, 'run', '--no-prompt', ...flags, 'deno/permissions.mjs']
+  assert.match(await run(commandWith(PERMISSIONS)), /the scenario is complete/)
+  for (const missing of PERMISSIONS) {
+    const finished = await attempt(commandWith(PERMISSIONS.filter(flag => flag !== missing)))
+    assert.ok(finished.code === 1 && finished.stderr.includes(missing), `without ${missing}: ${describeEnd(finished)}`)
   }
 }
 

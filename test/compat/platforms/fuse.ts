@@ -58,10 +58,10 @@ async function deleteOpenTopic(mounted: string): Promise<void> {
 
 export const fuse: Runtime = {
   about: 'a node on a FUSE mount, which needs root',
-  install: async () => {
+  checks: async () => {
     const name = 'a node serves and restarts while another program has a segment of a deleted topic open'
     const obstacle = whyNoSlowDisk()
     if (obstacle !== null) console.log(`skipped fuse: ${obstacle}`)
-    return { checks: obstacle === null ? [{ name, run: () => onFuse(deleteOpenTopic) }] : [] }
+    return obstacle === null ? { [name]: () => onFuse(deleteOpenTopic) } : {}
   },
 }

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict'
 import { readFileSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { check, part, type SuiteContext, step, temporaryFolder } from '../../harness/checks.js'
-import { describeEnd, run } from '../../harness/process.js'
-import { Program } from '../../harness/program.js'
+import { check, part, type SuiteContext, step } from '../../harness/checks.js'
 import { defineSuite } from '../../harness/suite.js'
 import { responds } from '../../harness/wire.js'
+import { codeBlocks } from '../../support/markdown.js'
+import type { Project } from '../packed/project.js'
+import { emptyProject } from '../packed/scratch.js'
+import { assertPortsAreFree, Terminal } from '../packed/terminal.js'
 import { kcatSuite } from '../suites/kcat.js'
-import { assertPortsAreFree } from '../tutorials/terminal.js'
 
 const NODE_PORT = 9092
 const CLUSTER_PORTS = [9192, 9292, 9392]
@@ -20,52 +21,34 @@ export const suite = defineSuite({
   install: kcatSuite.install,
   async run(context) {
     await assertPortsAreFree([NODE_PORT, ...CLUSTER_PORTS])
-    const folder = temporaryFolder(context, 'readme')
-    for (const name of INSTALLED) symlinkSync(resolve(name), join(folder, name))
-    await withCommand(context, folder, 'npm start', [NODE_PORT], () =>
-      check(context, 'the kcat quick-start reads the records', kcatQuickStart),
+    const clone = emptyProject(context)
+    for (const name of INSTALLED) symlinkSync(resolve(name), join(clone.folder, name))
+    await withCommand(context, clone, 'npm start', [NODE_PORT], () =>
+      check(context, 'the kcat quick-start reads the records', () => kcatQuickStart(clone)),
     )
-    await withCommand(context, folder, 'npm run cluster', CLUSTER_PORTS)
+    await withCommand(context, clone, 'npm run cluster', CLUSTER_PORTS)
   },
 })
 
-/** Runs a command, waits until all ports respond, calls `body`, and stops the command like Ctrl-C. */
-function withCommand(parent: SuiteContext, cwd: string, command: string, ports: number[], body?: () => Promise<void>) {
+/** Runs a command, waits until all ports respond, calls `body`, and stops the command with Ctrl-C. */
+function withCommand(parent: SuiteContext, clone: Project, command: string, ports: number[], body?: () => unknown) {
   return part(parent, '', async context => {
-    const program = new Program('readme', command.split(' '), { cwd })
-    const group = -program.pid
-    context.defer(() => signalGroup(group, 'SIGKILL'))
+    const terminal = new Terminal(command, clone)
+    context.defer(() => terminal.close())
     await step(context, `${command} responds on ${ports.join(', ')}`, async () => {
-      for (const port of ports) await program.untilServing(`127.0.0.1:${port}`)
+      for (const port of ports) await terminal.until(() => responds(`127.0.0.1:${port}`))
     })
     await body?.()
     await check(context, `${command} shuts down in a controlled way after Ctrl-C`, async () => {
-      // A terminal sends Ctrl-C to the whole process group.
-      signalGroup(group, 'SIGINT')
-      await program.exited
-      assert.match(program.lastLines(), /stopped/)
+      await terminal.interrupt()
+      assert.match(terminal.output, /stopped/)
       for (const port of ports) assert.equal(await responds(`127.0.0.1:${port}`), false)
     })
   })
 }
 
-function signalGroup(group: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(group, signal)
-  } catch {
-    // The whole group has ended.
-  }
-}
-
-/** Returns the code block after a marker in the README. */
-function blockOf(marker: string): string {
-  const block = new RegExp(`<!-- ${marker} -->\n\`\`\`\\w+\n([\\s\\S]*?)\`\`\``).exec(readFileSync('README.md', 'utf8'))
-  assert.ok(block !== null, `the README has no block behind <!-- ${marker} -->`)
-  return block[1]!
-}
-
-async function kcatQuickStart(): Promise<void> {
-  const finished = await run('sh', ['-e', '-c', blockOf('quick-start: kcat')], { timeoutMs: 60_000 })
-  assert.equal(finished.code, 0, describeEnd(finished))
-  assert.match(finished.stdout, /^0 0 Milena: Good night$/m)
+async function kcatQuickStart({ run }: Project): Promise<void> {
+  const block = codeBlocks(readFileSync('README.md', 'utf8')).find(({ marker }) => marker === 'quick-start: kcat')
+  assert.ok(block, 'the README has no block behind <!-- quick-start: kcat -->')
+  assert.match(await run(['sh', '-ec', block.code], { timeoutMs: 60_000 }), /^0 0 Milena: Good night$/m)
 }

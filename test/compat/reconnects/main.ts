@@ -3,6 +3,7 @@ import { resolve } from 'node:path'
 import { check, part, type SuiteContext } from '../../harness/checks.js'
 import { number, text, toggle } from '../../harness/flags.js'
 import { defineSuite } from '../../harness/suite.js'
+import { isTimeOver } from '../../harness/time-limit.js'
 import { responds } from '../../harness/wire.js'
 import { SlowCalls } from '../../support/slow/calls.js'
 import { eventually } from '../../support/wait.js'
@@ -64,7 +65,7 @@ export const suite = defineSuite({
   about: `Restarts and wipes nodes under clients that keep running: confluent-kafka ${VERSIONS.join(', ')}, and kafkajs.`,
   parts: SCENARIOS,
   flags: {
-    runs: number('run each part this many times', 1),
+    minutes: number('repeat all parts until the command has run this long', 0),
     ottla: text('FILE', 'test another build'),
     kafka: toggle('test Apache Kafka instead'),
   },
@@ -78,14 +79,14 @@ export const suite = defineSuite({
       : { kind: 'ottla', programs: withoutJava(flags.ottla && resolve(flags.ottla)) }
     const calls = new SlowCalls()
     context.defer(calls.close)
-    for (const name of parts) {
-      const { about, nodes, run } = SCENARIOS[name]!
-      for (let count = 0; count < flags.runs; count++) {
+    do {
+      for (const name of parts) {
+        const { about, nodes, run } = SCENARIOS[name]!
         await part(context, name, own =>
           check(own, about, async () => run(own, await startCluster(own, name, nodes, target, calls))),
         )
       }
-    }
+    } while (!isTimeOver(flags.minutes))
   },
 })
 

@@ -1,20 +1,6 @@
 const { startBroker } = require('ottla')
-const { writeAndRead } = require('../records.cjs')
 
-let broker
-beforeAll(async () => {
-  broker = await startBroker()
-})
-afterAll(() => broker.close())
-
-test('writes and reads', () => writeAndRead(broker.brokers))
-
-test('starts and closes with fake timers', async () => {
-  jest.useFakeTimers()
-  const other = await startBroker()
-  await other.close()
-  jest.useRealTimers()
-})
+require('../specs.cjs').brokerSpecs(startBroker, globalThis, jest)
 
 test('is imported by import() as well', async () => {
   // Jest has import() only with --experimental-vm-modules.

@@ -1,12 +1,4 @@
 const { startBroker } = require('ottla')
-const { writeAndRead } = require('../records.cjs')
+const { brokerSpecs } = require('../specs.cjs')
 
-describe('a broker', () => {
-  let broker
-  before(async () => {
-    broker = await startBroker()
-  })
-  after(() => broker.close())
-
-  it('writes and reads', () => writeAndRead(broker.brokers))
-})
+describe('a broker', () => brokerSpecs(startBroker, { beforeAll: before, afterAll: after, test: it }))

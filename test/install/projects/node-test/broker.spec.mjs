@@ -1,11 +1,5 @@
 import { after, before, test } from 'node:test'
 import { startBroker } from 'ottla'
-import { writeAndRead } from '../records.cjs'
+import { brokerSpecs } from '../specs.cjs'
 
-let broker
-before(async () => {
-  broker = await startBroker()
-})
-after(() => broker.close())
-
-test('writes and reads', () => writeAndRead(broker.brokers))
+brokerSpecs(startBroker, { beforeAll: before, afterAll: after, test })

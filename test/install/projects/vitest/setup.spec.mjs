@@ -1,30 +1,5 @@
-import { setupBroker, setupCluster } from 'ottla/vitest'
-import { afterAll, afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import * as ottla from 'ottla/vitest'
+import * as vitest from 'vitest'
+import { setupSpecs } from '../specs.cjs'
 
-describe.each([
-  ['setupBroker', setupBroker],
-  ['setupCluster', setupCluster],
-])('%s', (_, setup) => {
-  const kafka = setup({ clock: 'virtual', records: { letters: ['a'] } })
-  const timeout = '30s'
-  beforeEach(() => {
-    vi.useFakeTimers()
-    return kafka.reset()
-  })
-  afterEach(() => vi.useRealTimers())
-  // The broker closes after the other hooks, in which clients disconnect.
-  afterAll(async () => expect(await kafka.records('letters', { timeout })).toHaveLength(2))
-
-  test.each(['b', 'c'])('the controls work with fake timers: %s', async letter => {
-    await kafka.produce('letters', { key: Uint8Array.of(107), value: { letter } }, { timeout })
-    const snapshot = await kafka.snapshot()
-    await kafka.clock.advance('8d')
-    expect(await kafka.records('letters', { timeout })).toEqual([])
-    await kafka.restore(snapshot)
-    expect(await kafka.records('letters', { timeout })).toStrictEqual([
-      { key: null, value: 'a' },
-      { key: 'k', value: `{"letter":"${letter}"}` },
-    ])
-    await expect(kafka.consumed('nobody', { timeout: 50 })).rejects.toThrow('nobody')
-  })
-})
+setupSpecs(ottla, vitest, vitest.vi)

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { runOrThrow } from '../../harness/process.js'
 import { installed, pythonPackages } from '../cache.js'
 import { versions } from '../versions.js'
+import type { Project } from './project.js'
 
 const PACKAGES = [
   `pytest==${versions.pytest}`,
@@ -33,11 +34,11 @@ export async function buildWheel(folder: string): Promise<string> {
   return (await runOrThrow(await toolsPython(), ['python/build_wheel.py', folder])).stdout.trim()
 }
 
-/** Creates an empty virtual environment, runs `pip install` for it, and returns its interpreter. */
-export async function createEnvironment(folder: string, args: readonly string[]): Promise<string> {
-  const [tools, python] = [await toolsPython(), join(folder, 'bin', 'python')]
-  await runOrThrow(tools, ['-m', 'venv', '--without-pip', folder])
+/** Gives a project an empty virtual environment in `.venv`, and runs `pip install` for it. */
+export async function pipInstall(project: Project, args: readonly string[]): Promise<Project> {
+  const [tools, python] = [await toolsPython(), join(project.folder, '.venv/bin/python')]
+  await project.run([tools, '-m', 'venv', '--without-pip', '.venv'])
   const offline = ['--no-index', '--find-links', await downloadedWheels(), '--no-compile']
-  await runOrThrow(tools, [...PIP, '--python', python, 'install', ...offline, ...args])
-  return python
+  await project.run([tools, ...PIP, '--python', python, 'install', ...offline, ...args])
+  return project
 }

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict'
 import { join, resolve } from 'node:path'
 import { isListening } from '../../harness/ports.js'
-import type { Project } from '../../install/package.js'
 import { readComposeServices } from '../../support/system/compose-file.js'
-import { eventually } from '../../support/wait.js'
-import { followPage } from '../tutorials/follow.js'
-import { assertPortsAreFree, Terminal } from '../tutorials/terminal.js'
+import { followPage } from '../packed/follow.js'
+import type { Project } from '../packed/project.js'
+import { assertPortsAreFree, Terminal } from '../packed/terminal.js'
 
 /**
  * Follows the Compose example with a plain process in place of its container. The process runs the command of the
@@ -27,7 +26,7 @@ export async function followWithoutDocker(page: string, project: Project): Promi
   await assertPortsAreFree(ports)
   const node = new Terminal(`${ottla} docker-start`, container)
   try {
-    await eventually(async () => assert.match(node.output, /ready in/), 60_000)
+    await node.until(() => node.output.includes('ready in'))
     const health = new Terminal(service.healthcheck.test.join(' ').replace('CMD ottla', ottla), container)
     assert.equal(await health.ended, 0, health.output)
     for (const port of ports) assert.ok(await isListening(port), `nothing listens on the published port ${port}`)

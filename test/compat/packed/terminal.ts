@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { stripVTControlCharacters } from 'node:util'
 import { isListening } from '../../harness/ports.js'
 import { Program } from '../../harness/program.js'
-import { OFFLINE, type Project } from '../../install/package.js'
+import { OFFLINE, type Project } from './project.js'
 
 const COMMAND_MS_MAX = 300_000
 const ERASE_LINE = '\r\x1b[K'
@@ -23,7 +23,7 @@ export class Terminal {
 
   /** Starts a command in a terminal. Its output is saved in a file next to the project's folder. */
   constructor(command: string, { folder, env }: Pick<Project, 'folder' | 'env'>) {
-    const script = ['script', '-qefc', `set -eo pipefail; stty cols 200 rows 50; ${command}`, '/dev/null']
+    const script = ['script', '-qefc', `set -euo pipefail; stty cols 200 rows 50; ${command}`, '/dev/null']
     this.#program = new Program(command, script, {
       logFile: `${folder}.${++terminals}.log`,
       cwd: folder,
@@ -36,6 +36,11 @@ export class Terminal {
   /** The visible output so far. */
   get output(): string {
     return visibleText(this.#program.output())
+  }
+
+  /** Polls until `isReady` returns true. Throws with the last lines of the output if the command ends first. */
+  async until(isReady: () => Promise<boolean> | boolean): Promise<void> {
+    await this.#program.until(isReady)
   }
 
   /** Presses Ctrl-C and waits until the command has ended. Fails if the command had ended by itself. */

@@ -3,7 +3,8 @@
  *
  *   sh block                 runs, and must succeed
  *   console block            each `$ command` runs, and must print the lines below it
- *   js block                 is saved under the name in its first line
+ *   js or ts block           is saved under the name in its first line, and another block must load it
+ *   js block without a name  runs as an ES module
  *   diff block               changes one line of a file
  *   <http://...>             is opened
  *   <!-- fails -->           the command of the next block must end with status 1
@@ -11,14 +12,16 @@
  *   <!-- Ctrl-C -->          stops the newest command that is still running
  */
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Project } from '../../install/package.js'
+import { type CodeBlock, examplesOf } from '../../support/markdown.js'
 import { eventually } from '../../support/wait.js'
+import type { Project } from './project.js'
 import { assertNoComplaint, matchOutput } from './shown-output.js'
 import { Terminal } from './terminal.js'
 
-const STEP = /(?:<!-- (fails|keeps running) -->\n)?^```(\w*)\n(.*?)^```$|<(http:\S+)>|<!-- Ctrl-C -->/gms
+/** The steps that a page has outside of its blocks. */
+const CUE = /<(http:\S+)>|<!-- Ctrl-C -->/g
 /** Commands that only show the state of a cluster. They are repeated, because a reader is slower than this program. */
 const SHOWS_STATE = /^node_modules\/\.bin\/ottla \w+ (list|describe)\b/
 const WAIT_MS_MAX = 60_000
@@ -31,16 +34,28 @@ const ENVIRONMENT = {
   KAFKAJS_NO_PARTITIONER_WARNING: undefined,
 }
 
-export async function followPage(page: string, project: Project): Promise<void> {
-  assert.match(page, /^```console$/m, 'the page shows no output to compare')
+/** Follows the `blocks` of a page, by default all of them. An error names the line of the step that failed. */
+export async function followPage(page: string, project: Project, blocks = examplesOf(page)): Promise<void> {
+  assert.notEqual(blocks.length, 0, 'the page has no examples')
   const reader = new PageReader({ ...project, env: { ...project.env, ...ENVIRONMENT } })
+  let line = 0
   try {
-    for (const [, marker, language, code, url] of page.matchAll(STEP)) {
-      if (code !== undefined) await reader.followBlock(language!, code, marker)
-      else if (url !== undefined) assert.equal((await fetch(url)).status, 200, url)
-      else await reader.running.pop()!.interrupt()
+    for (const text of page.split('\n')) {
+      line++
+      const block = blocks.find(block => block.line === line)
+      if (block !== undefined) await reader.followBlock(block)
+      for (const [, url] of text.matchAll(CUE)) {
+        if (url !== undefined) assert.equal((await fetch(url)).status, 200, url)
+        else await reader.running.pop()!.interrupt()
+      }
     }
     assert.equal(reader.running.length, 0, 'the page leaves a command running')
+    for (const script of reader.scripts) {
+      line = script.line
+      assert.ok(existsSync(script.mark), 'nothing ran this example to its end')
+    }
+  } catch (error) {
+    throw new Error(`line ${line}: ${(error as Error).message}`, { cause: error })
   } finally {
     for (const terminal of reader.running) await terminal.close()
   }
@@ -48,6 +63,8 @@ export async function followPage(page: string, project: Project): Promise<void> 
 
 class PageReader {
   readonly running: Terminal[] = []
+  /** Each script gets a last statement that leaves a mark, so an example that nothing runs to its end fails. */
+  readonly scripts: { readonly line: number; readonly mark: string }[] = []
   readonly #project: Project
   /** The words that commands printed where the page shows a placeholder such as `<pid>`. */
   readonly #placeholders: Record<string, string> = {}
@@ -56,9 +73,11 @@ class PageReader {
     this.#project = project
   }
 
-  async followBlock(language: string, code: string, marker: string | undefined): Promise<void> {
+  async followBlock(block: CodeBlock): Promise<void> {
+    const { language, code, marker, fileName } = block
     if (language === 'sh') await this.#run(code, 0)
-    else if (language === 'js') this.#save(code)
+    else if (language === 'js' && fileName === null) await this.#project.run(['node', this.#save(block)])
+    else if (['js', 'ts'].includes(language) && fileName !== null) this.#save(block)
     else if (language === 'diff') this.#edit(code)
     else if (language === 'console') {
       for (const [, command, shown] of code.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm)) {
@@ -68,9 +87,13 @@ class PageReader {
     } else assert.fail(`cannot follow a block with the language "${language}"`)
   }
 
-  #save(code: string): void {
-    const [, name] = /^\/\/ (\S+)\n/.exec(code) ?? assert.fail(`the block names no file:\n${code}`)
-    writeFileSync(join(this.#project.folder, name!), code)
+  #save({ line, code, fileName }: CodeBlock): string {
+    const path = join(this.#project.folder, fileName ?? `example-${line}.mjs`)
+    const mark = `${path}.ran`
+    const leaveMark = `process.getBuiltinModule('node:fs').writeFileSync(${JSON.stringify(mark)}, '')`
+    writeFileSync(path, `${code};${leaveMark}\n`, { flag: 'wx' })
+    this.scripts.push({ line, mark })
+    return path
   }
 
   #edit(diff: string): void {
