@@ -6,6 +6,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { number } from '../harness/flags.js'
+import { atEnd } from '../support/at-end.js'
 import { rotate, warmUp } from './alternate.js'
 import { kindsBeside } from './beside.js'
 import { discard, kafka, ottla, type Running, start } from './brokers.js'
@@ -75,19 +76,16 @@ export async function rollingBench(args: readonly string[]): Promise<void> {
   const problems: string[] = []
   for (const kind of rotate(kinds, rounds)) {
     const broker = await start(kind, join(folder, kind.name))
-    try {
-      await warmUp({ load, rounds, seconds, warmSeconds: warm, runInSeconds: 0 }, broker, [WARM_UP])
-      await work.prepare!(load, broker)
-      const result = await measure(load, broker, work, seconds, 0)
-      const left = countFirstSegments(broker)
-      measured.add(work, kind.name, result)
-      // Retention fell behind before 0.24.0, which must not keep those versions out of the table.
-      if (left > 0 && kind.name === 'Earlier') console.log(`Earlier still had the first segment of ${left} logs`)
-      else if (left > 0) problems.push(`${kind.name} still had the first segment of ${left} logs; raise --gib`)
-      if (result.seconds >= seconds) problems.push(`${kind.name} did not write ${gib} GiB in time; raise --seconds`)
-    } finally {
-      await discard(broker)
-    }
+    await using _broker = atEnd(() => discard(broker))
+    await warmUp({ load, rounds, seconds, warmSeconds: warm, runInSeconds: 0 }, broker, [WARM_UP])
+    await work.prepare!(load, broker)
+    const result = await measure(load, broker, work, seconds, 0)
+    const left = countFirstSegments(broker)
+    measured.add(work, kind.name, result)
+    // Retention fell behind before 0.24.0, which must not keep those versions out of the table.
+    if (left > 0 && kind.name === 'Earlier') console.log(`Earlier still had the first segment of ${left} logs`)
+    else if (left > 0) problems.push(`${kind.name} still had the first segment of ${left} logs; raise --gib`)
+    if (result.seconds >= seconds) problems.push(`${kind.name} did not write ${gib} GiB in time; raise --seconds`)
   }
 
   const method = `${describeRounds(rounds)} of ${gib} GiB, each after ${warm} s of warm-up for Kafka`

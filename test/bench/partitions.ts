@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
+import { closing } from '../harness/checks.js'
 import { askAddress, connectTo } from '../support/cluster-client.js'
 import { newTopic } from '../support/fixtures/new-topics.js'
 import { eventually } from '../support/wait.js'
@@ -30,21 +31,17 @@ export async function createTopics(
   onCreated: (topics: number) => void = () => {},
   configs: Readonly<Record<string, string>> = {},
 ): Promise<void> {
-  const peer = await connectTo(port, { clientId: 'bench', requestTimeoutMs: 120_000 })
-  try {
-    for (let from = 0; from < names.length; from += TOPICS_OF_A_REQUEST) {
-      const some = names.slice(from, from + TOPICS_OF_A_REQUEST)
-      const response = await peer.send(CreateTopics, 7, {
-        timeoutMs: 120_000,
-        topics: some.map(name => newTopic(name, partitions, replicationFactor, configs)),
-      })
-      // If a controller fails, the broker sends the request to the next one, where the topics may already exist.
-      const failed = response.topics.find(({ errorCode }) => !EXISTS.has(errorCode))
-      if (failed !== undefined) throw new Error(`${failed.name}: ${failed.errorCode} ${failed.errorMessage}`)
-      onCreated(from + some.length)
-    }
-  } finally {
-    peer.close()
+  using peer = closing(await connectTo(port, { clientId: 'bench', requestTimeoutMs: 120_000 }))
+  for (let from = 0; from < names.length; from += TOPICS_OF_A_REQUEST) {
+    const some = names.slice(from, from + TOPICS_OF_A_REQUEST)
+    const response = await peer.send(CreateTopics, 7, {
+      timeoutMs: 120_000,
+      topics: some.map(name => newTopic(name, partitions, replicationFactor, configs)),
+    })
+    // If a controller fails, the broker sends the request to the next one, where the topics may already exist.
+    const failed = response.topics.find(({ errorCode }) => !EXISTS.has(errorCode))
+    if (failed !== undefined) throw new Error(`${failed.name}: ${failed.errorCode} ${failed.errorMessage}`)
+    onCreated(from + some.length)
   }
 }
 

@@ -20,6 +20,7 @@ import { encodeSnapshot } from '#storage/producers/snapshot.js'
 import { number, text } from '../harness/flags.js'
 import { validConfig } from '../src/config/recorded.js'
 import { segmentOf } from '../src/tiered/segments.js'
+import { atEnd } from '../support/at-end.js'
 import { liveMemory } from '../support/heap.js'
 import { SeededRandom } from '../support/random.js'
 import { formatCells } from './cells.js'
@@ -47,28 +48,25 @@ export async function remoteSegmentsBench(args: readonly string[]): Promise<void
   const { values } = readFlags('remote-segments', ABOUT, FLAGS, args)
   if (values.measure !== undefined) return void console.log(JSON.stringify(await measure(values.measure)))
   const directory = makeTemporaryDirectory()
-  try {
-    const counts = values.segments.split(',')
-    const { rounds } = values
-    for (const count of counts) await prepare(join(directory.path, count), Number(count))
-    const main = fileURLToPath(new URL('main.js', import.meta.url))
-    const figures = new Figures()
-    for (let round = 0; round < rounds; round++) {
-      for (const count of counts) {
-        const command = ['--expose-gc', main, 'remote-segments', '--measure', join(directory.path, count)]
-        const start: Start = JSON.parse(execFileSync(process.execPath, command, { encoding: 'utf8' }))
-        for (const [figure, value] of Object.entries(start)) figures.add(figure, count, value)
-      }
+  await using _directory = atEnd(() => directory.remove())
+  const counts = values.segments.split(',')
+  const { rounds } = values
+  for (const count of counts) await prepare(join(directory.path, count), Number(count))
+  const main = fileURLToPath(new URL('main.js', import.meta.url))
+  const figures = new Figures()
+  for (let round = 0; round < rounds; round++) {
+    for (const count of counts) {
+      const command = ['--expose-gc', main, 'remote-segments', '--measure', join(directory.path, count)]
+      const start: Start = JSON.parse(execFileSync(process.execPath, command, { encoding: 'utf8' }))
+      for (const [figure, value] of Object.entries(start)) figures.add(figure, count, value)
     }
-    const rows = counts.map(count => {
-      const of = (key: keyof Start) => figures.median(key, count).toFixed(0)
-      return [Number(count).toLocaleString('en'), `${of('readyMs')} ms`, `${of('loadedMs')} ms`, `${of('heapMib')} MiB`]
-    })
-    const header = ['Remote segments', 'Serves local records after', 'Serves remote records after', 'Heap']
-    publish(null, formatCells(header, rows), describeRounds(rounds))
-  } finally {
-    await directory.remove()
   }
+  const rows = counts.map(count => {
+    const of = (key: keyof Start) => figures.median(key, count).toFixed(0)
+    return [Number(count).toLocaleString('en'), `${of('readyMs')} ms`, `${of('loadedMs')} ms`, `${of('heapMib')} MiB`]
+  })
+  const header = ['Remote segments', 'Serves local records after', 'Serves remote records after', 'Heap']
+  publish(null, formatCells(header, rows), describeRounds(rounds))
 }
 
 async function startNode(path: string) {

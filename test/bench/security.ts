@@ -6,6 +6,7 @@ import { AlterUserScramCredentials } from '#protocol/messages/alter-user-scram-c
 import { CreateAcls } from '#protocol/messages/create-acls.js'
 import { writeCertificates } from '#src/cli/certificates.js'
 import type { Peer } from '#src/peers/peer.js'
+import { closing } from '../harness/checks.js'
 import { connectTo } from '../support/cluster-client.js'
 import { alternate, describeTiming, type Timing, warmUp } from './alternate.js'
 import { kindsBeside } from './beside.js'
@@ -171,12 +172,8 @@ async function measureListeners(
 }
 
 async function administer({ kind }: Running, change: (peer: Peer) => Results): Promise<void> {
-  const peer = await connectTo(kind.port, { clientId: 'bench' })
-  try {
-    for (const { errorCode, errorMessage } of await change(peer)) assert.equal(errorCode, 0, errorMessage ?? undefined)
-  } finally {
-    peer.close()
-  }
+  using peer = closing(await connectTo(kind.port, { clientId: 'bench' }))
+  for (const { errorCode, errorMessage } of await change(peer)) assert.equal(errorCode, 0, errorMessage ?? undefined)
 }
 
 async function createUser(peer: Peer): Results {

@@ -136,5 +136,7 @@ export function closing<T extends { close(): unknown }>(resource: T): T & Dispos
 }
 
 export function describeError(error: unknown): string {
+  // A `using` declaration throws this if its block has failed, and then the release fails too.
+  if (error instanceof SuppressedError) return [error.suppressed, error.error].map(describeError).join('\n')
   return error instanceof Error ? (error.stack ?? error.message) : String(error)
 }

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
+import { succeeds } from '../support/outcomes.js'
 
 /**
  * The range from which tests take their ports. The system may assign higher ports at any time, to outgoing connections
@@ -47,12 +48,7 @@ export async function listenLocally(server: Server): Promise<number> {
 
 export function isListening(port: number, host = '127.0.0.1'): Promise<boolean> {
   const socket = connect(port, host)
-  return once(socket, 'connect')
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.destroy())
+  return succeeds(once(socket, 'connect')).finally(() => socket.destroy())
 }
 
 function canListen(port: number): Promise<boolean> {

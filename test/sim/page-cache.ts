@@ -56,8 +56,7 @@ export class SimPageCache {
 
   /** The inode and these bytes were read or written. */
   add(inode: object, how: 'read' | 'written', position = 0, length = 0): void {
-    let pages = this.#pages.get(inode)
-    if (pages === undefined) this.#pages.set(inode, (pages = new Map()))
+    const pages = this.#pages.getOrInsertComputed(inode, () => new Map())
     const add = (number: number): void => {
       const writtenAt = how === 'written' ? this.#scheduler.now : (pages.get(number)?.writtenAt ?? -Infinity)
       pages.set(number, { usedIn: this.#evictions, writtenAt })

@@ -7,6 +7,7 @@ import { readCommandConfig } from '#src/kafka-client/dial-security.js'
 import { checked } from '#src/kafka-client/failure.js'
 import { getPartitions, type PartitionInfo } from '#src/kafka-client/partitions.js'
 import type { DialSecurity } from '#src/peers/dialer.js'
+import { atEnd } from '../support/at-end.js'
 import type { SeededRandom } from '../support/random.js'
 import { HOST, type SoakNodes } from './nodes.js'
 
@@ -32,12 +33,9 @@ export function connect(nodes: SoakNodes, clientId: string, security?: DialSecur
 
 /** Runs `use` with a new client, and then closes the client's connections without ending its sessions. */
 export async function withClient<T>(client: Client, use: (client: Client) => Promise<T>): Promise<T> {
-  try {
-    await client.metadata([])
-    return await use(client)
-  } finally {
-    client.close()
-  }
+  using _client = atEnd(() => client.close())
+  await client.metadata([])
+  return await use(client)
 }
 
 /** Returns the settings for TLS and SCRAM. `more` has further options of the login module. */

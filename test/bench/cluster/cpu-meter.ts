@@ -23,8 +23,7 @@ export class CpuMeter {
   }
 
   #compilerSeconds(pid: number): number {
-    const threads = this.#compilerThreads.get(pid) ?? new Map<string, number>()
-    this.#compilerThreads.set(pid, threads)
+    const threads = this.#compilerThreads.getOrInsert(pid, new Map<string, number>())
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
       try {
         const stat = readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8')

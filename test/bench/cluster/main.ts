@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { number, toggle } from '../../harness/flags.js'
 import { findOrBuild } from '../../releases/builds.js'
+import { atEnd } from '../../support/at-end.js'
 import { alternate, byName, describeTiming, type Timing, warmUp } from '../alternate.js'
 import { DEFAULT_SYNCS, discard, discardAtEnd } from '../brokers.js'
 import { BESIDE, readFlags, turnFlags } from '../flags.js'
@@ -212,24 +213,21 @@ async function measureGap(cluster: Cluster, topic: string, failure: (typeof FAIL
   await createTopic(ports, topic, [leader, ...NODES.filter(node => node !== leader)])
   await untilInSync(cluster.name, topic)
   const producer = new GapProducer(ports, topic)
-  try {
-    await producer.more(WARM_BATCHES)
-    // A node that has just restarted gets time to finish its start.
-    await sleep(1000)
-    producer.reset()
-    const victim = cluster.processes.get(nodes[failure.victim])!
-    if (failure.signal === 'SIGSTOP') victim.process.kill('SIGSTOP')
-    else await victim.stop(failure.signal)
-    await producer.more(WARM_BATCHES)
-    const gap = producer.longestGapMs
-    await producer.stop()
-    if (failure.signal === 'SIGSTOP') victim.process.kill('SIGCONT')
-    else await cluster.restart(nodes[failure.victim])
-    await untilInSync(cluster.name, topic)
-    return gap
-  } finally {
-    await producer.stop()
-  }
+  await using _producer = atEnd(() => producer.stop())
+  await producer.more(WARM_BATCHES)
+  // A node that has just restarted gets time to finish its start.
+  await sleep(1000)
+  producer.reset()
+  const victim = cluster.processes.get(nodes[failure.victim])!
+  if (failure.signal === 'SIGSTOP') victim.process.kill('SIGSTOP')
+  else await victim.stop(failure.signal)
+  await producer.more(WARM_BATCHES)
+  const gap = producer.longestGapMs
+  await producer.stop()
+  if (failure.signal === 'SIGSTOP') victim.process.kill('SIGCONT')
+  else await cluster.restart(nodes[failure.victim])
+  await untilInSync(cluster.name, topic)
+  return gap
 }
 
 async function gapRows(folder: string, { names, rounds, isWanted }: Options): Promise<Row[]> {
@@ -237,16 +235,13 @@ async function gapRows(folder: string, { names, rounds, isWanted }: Options): Pr
   const figures = new Figures()
   for (const name of names) {
     const cluster = startNodes(name, join(folder, `gap-${name}`))
-    try {
-      await createTopic(portsOf(name), TOPIC)
-      await untilInSync(name, TOPIC)
-      for (let round = 0; round < rounds; round++) {
-        for (const [index, failure] of FAILURES.entries()) {
-          figures.add(failure.work, name, await measureGap(cluster, `gap-${round}-${index}`, failure))
-        }
+    await using _cluster = atEnd(() => discard(cluster))
+    await createTopic(portsOf(name), TOPIC)
+    await untilInSync(name, TOPIC)
+    for (let round = 0; round < rounds; round++) {
+      for (const [index, failure] of FAILURES.entries()) {
+        figures.add(failure.work, name, await measureGap(cluster, `gap-${round}-${index}`, failure))
       }
-    } finally {
-      await discard(cluster)
     }
   }
   return FAILURES.map(({ work }) => row(work, { name: 'longest gap', unit: 'ms' }, figures.of(work)))

@@ -5,6 +5,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
+import { closing } from '../../harness/checks.js'
 import { eventually } from '../../support/wait.js'
 import { connect, metadataOf } from './producer.js'
 
@@ -71,24 +72,20 @@ export async function untilAll(
 ): Promise<void> {
   const deadline = clock.now() + limitMs
   const tell = progress()
-  const peer = await reach(port)
-  try {
-    let open = [...topics]
-    for (;;) {
-      const partitions = await partitionsOf(peer, open)
-      const waiting = partitions.filter(partition => !isDone(partition))
-      // A topic that the node does not know yet has no partitions.
-      const known = new Set(partitions.map(({ topic }) => topic))
-      const unfinished = new Set(waiting.map(({ topic }) => topic))
-      open = open.filter(topic => unfinished.has(topic) || !known.has(topic))
-      if (open.length === 0) return
-      const left = `${waiting.length} partitions of ${open.length} topics are not ${what} at port ${port}`
-      if (clock.now() > deadline) throw new Error(`after ${limitMs / 1000} s ${left}`)
-      tell(() => left)
-      await pause(POLL_MS)
-    }
-  } finally {
-    peer.close()
+  using peer = closing(await reach(port))
+  let open = [...topics]
+  for (;;) {
+    const partitions = await partitionsOf(peer, open)
+    const waiting = partitions.filter(partition => !isDone(partition))
+    // A topic that the node does not know yet has no partitions.
+    const known = new Set(partitions.map(({ topic }) => topic))
+    const unfinished = new Set(waiting.map(({ topic }) => topic))
+    open = open.filter(topic => unfinished.has(topic) || !known.has(topic))
+    if (open.length === 0) return
+    const left = `${waiting.length} partitions of ${open.length} topics are not ${what} at port ${port}`
+    if (clock.now() > deadline) throw new Error(`after ${limitMs / 1000} s ${left}`)
+    tell(() => left)
+    await pause(POLL_MS)
   }
 }
 

@@ -7,6 +7,7 @@ import { Metadata } from '#protocol/messages/metadata.js'
 import { buildBatch } from '#protocol/records/build.js'
 import type { Peer } from '#src/peers/peer.js'
 import { createNodeClock } from '#src/runtime/node/clock.js'
+import { closing } from '../../harness/checks.js'
 import { produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { newTopic, placedTopic } from '../../support/fixtures/new-topics.js'
@@ -57,16 +58,12 @@ export function metadataOf(peer: Peer, names: readonly string[] | null) {
 /** Asks all nodes for the leader of partition 0 and returns its port; null if no node knows one. */
 async function leaderPort(ports: readonly number[], topic: string): Promise<number | null> {
   const ask = async (port: number): Promise<number> => {
-    const peer = await connect(port)
-    try {
-      const response = await metadataOf(peer, [topic])
-      const leaderId = response.topics[0]?.partitions[0]?.leaderId ?? -1
-      const leader = response.brokers.find(({ nodeId }) => nodeId === leaderId)
-      if (leader === undefined) throw new Error('no leader')
-      return leader.port
-    } finally {
-      peer.close()
-    }
+    using peer = closing(await connect(port))
+    const response = await metadataOf(peer, [topic])
+    const leaderId = response.topics[0]?.partitions[0]?.leaderId ?? -1
+    const leader = response.brokers.find(({ nodeId }) => nodeId === leaderId)
+    if (leader === undefined) throw new Error('no leader')
+    return leader.port
   }
   return Promise.any(ports.map(ask)).catch(() => null)
 }

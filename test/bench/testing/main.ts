@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { kafkajsPackages } from '../../compat/suites/kafkajs.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
+import { atEnd } from '../../support/at-end.js'
 import { kafka, kafkaClasspath, start } from '../brokers.js'
 import { readFlags, roundsFlag, SKIP_KAFKA } from '../flags.js'
 import { describeRounds } from '../page.js'
@@ -61,10 +62,7 @@ async function onKafka(): Promise<Times> {
   const startedAt = performance.now()
   const running = await start({ ...kafka, port }, temporaryFolder(), { 'offsets.topic.num.partitions': '1' })
   const startMs = performance.now() - startedAt
-  try {
-    const times = await scenario('external', `localhost:${port}`)
-    return { ...times, firstRecord: startMs + times.firstRecord! }
-  } finally {
-    await running.stop('SIGKILL')
-  }
+  await using _running = atEnd(() => running.stop('SIGKILL'))
+  const times = await scenario('external', `localhost:${port}`)
+  return { ...times, firstRecord: startMs + times.firstRecord! }
 }

@@ -2,6 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describeEnd, run } from '../../harness/process.js'
+import { atEnd } from '../../support/at-end.js'
 import { oracleScript } from '../broker.js'
 import type { AllowedDifference } from './allowed.js'
 import { NOW, type Step } from './step.js'
@@ -48,15 +49,12 @@ export async function compare(
   writeFileSync(recorded, recording?.responses ?? '')
   const args = recording?.responses === undefined ? ['--diff', kafka] : []
   if (recording !== undefined) args.push(args.length > 0 ? '--record' : '--replay', recorded, String(NOW))
-  try {
-    const finished = await run('bash', [oracleScript, 'ask', ottla, ...args, script], { timeoutMs: RUN_MS_MAX })
-    const summary = /(\d+) passed, (\d+) failed\s*$/.exec(finished.stdout)
-    if (summary === null) throw new Error(`the script did not come to its end: Ask.java ${describeEnd(finished)}`)
-    const differences = differencesOf(finished.stdout, lines)
-    return { same: Number(summary[1]), differences, responses: readFileSync(recorded, 'utf8') }
-  } finally {
-    rmSync(folder, { recursive: true, force: true })
-  }
+  using _folder = atEnd(() => rmSync(folder, { recursive: true, force: true }))
+  const finished = await run('bash', [oracleScript, 'ask', ottla, ...args, script], { timeoutMs: RUN_MS_MAX })
+  const summary = /(\d+) passed, (\d+) failed\s*$/.exec(finished.stdout)
+  if (summary === null) throw new Error(`the script did not come to its end: Ask.java ${describeEnd(finished)}`)
+  const differences = differencesOf(finished.stdout, lines)
+  return { same: Number(summary[1]), differences, responses: readFileSync(recorded, 'utf8') }
 }
 
 /** Parses the output of `kafka ask --diff`. */

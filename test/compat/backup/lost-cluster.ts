@@ -5,6 +5,7 @@ import { openStore } from '#src/object-store/open-store.js'
 import type { SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { describeEnd } from '../../harness/process.js'
+import { atEnd } from '../../support/at-end.js'
 import { makeTools } from '../suites/tools/tools.js'
 import { withToolServer } from '../tool-server.js'
 import type { Drill } from './drill.js'
@@ -38,17 +39,14 @@ export async function lostCluster(drill: Drill, backups: number, usesFolder: boo
     },
   }
   if (!isKafka) cluster.node(1).configure({ 'registry.listener': registry })
-  try {
-    await cluster.startAll()
-    await loseCluster(site, backups, (name, body) => drill.step(name, body))
-    await drill.check(`topics keep the ${MIN_ISR} of the old brokers`, async () => {
-      assert.deepEqual(await drill.options(`--topic ${INPUT} ${MIN_ISR}`), { [MIN_ISR]: '2' })
-    })
-    if (isKafka) await drill.step("Kafka's tools read the restored cluster", () => readWithTools(site, drill.context))
-    await drill.step('verify and restore name a damaged and a missing object', () => expectNamed(site, drill))
-  } finally {
-    store.close()
-  }
+  using _store = atEnd(() => store.close())
+  await cluster.startAll()
+  await loseCluster(site, backups, (name, body) => drill.step(name, body))
+  await drill.check(`topics keep the ${MIN_ISR} of the old brokers`, async () => {
+    assert.deepEqual(await drill.options(`--topic ${INPUT} ${MIN_ISR}`), { [MIN_ISR]: '2' })
+  })
+  if (isKafka) await drill.step("Kafka's tools read the restored cluster", () => readWithTools(site, drill.context))
+  await drill.step('verify and restore name a damaged and a missing object', () => expectNamed(site, drill))
 }
 
 async function readWithTools(site: Site, context: SuiteContext): Promise<void> {

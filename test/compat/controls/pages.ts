@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { BUILT_OTTLA } from '../../harness/node.js'
 import { run, runOrThrow } from '../../harness/process.js'
+import { atEnd } from '../../support/at-end.js'
 import { codeBlocks } from '../../support/markdown.js'
 import { succeeds, systemPackages } from '../cache.js'
 import { jaas } from '../jaas.js'
@@ -82,12 +83,9 @@ export const pageChecks: Checks = {
     const sasl = { mechanism: 'scram-sha-512', username: 'alice', password: 'change-me' }
     const { Kafka } = await loadKafkajs()
     const producer = new Kafka({ brokers: [bootstrap], sasl, logLevel: 0 }).producer()
-    try {
-      await producer.connect()
-      await producer.send({ topic: 'orders-eu', messages: [{ value: 'a' }] })
-      await assert.rejects(producer.send({ topic: 'secrets', messages: [{ value: 'a' }] }), /authoriz/)
-    } finally {
-      await producer.disconnect()
-    }
+    await using _producer = atEnd(() => producer.disconnect())
+    await producer.connect()
+    await producer.send({ topic: 'orders-eu', messages: [{ value: 'a' }] })
+    await assert.rejects(producer.send({ topic: 'secrets', messages: [{ value: 'a' }] }), /authoriz/)
   },
 }

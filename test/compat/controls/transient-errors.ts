@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { setTimeout } from 'node:timers/promises'
 import { startBroker } from '#src/index.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import { atEnd } from '../../support/at-end.js'
 import { startKafka } from '../broker.js'
 import { loadKafkajs } from './kafkajs.js'
 import type { Checks } from './started-node.js'
@@ -39,28 +40,22 @@ async function clientOf(bootstrap: string) {
 
 async function subscribeToNewTopic({ bootstrap, name, attempt }: Run): Promise<void> {
   const consumer = (await clientOf(bootstrap)).consumer({ groupId: name })
-  try {
-    await consumer.connect()
-    await attempt(() => consumer.subscribe({ topic: name }))
-  } finally {
-    await consumer.disconnect()
-  }
+  await using _consumer = atEnd(() => consumer.disconnect())
+  await consumer.connect()
+  await attempt(() => consumer.subscribe({ topic: name }))
 }
 
 async function beginWithSendOffsets({ bootstrap, name, transactions, attempt }: Run): Promise<void> {
   await subscribeToNewTopic({ bootstrap, name, transactions, attempt: withRetries })
   const producer = (await clientOf(bootstrap)).producer({ transactionalId: name, maxInFlightRequests: 1 })
-  try {
-    await producer.connect()
-    for (let offset = 0; offset < transactions; offset++) {
-      const transaction = await producer.transaction()
-      const topics = [{ topic: name, partitions: [{ partition: 0, offset: String(offset) }] }]
-      await attempt(() => transaction.sendOffsets({ consumerGroupId: name, topics }))
-      await transaction.send({ topic: name, messages: [{ value: 'tea' }] })
-      await transaction.commit()
-    }
-  } finally {
-    await producer.disconnect()
+  await using _producer = atEnd(() => producer.disconnect())
+  await producer.connect()
+  for (let offset = 0; offset < transactions; offset++) {
+    const transaction = await producer.transaction()
+    const topics = [{ topic: name, partitions: [{ partition: 0, offset: String(offset) }] }]
+    await attempt(() => transaction.sendOffsets({ consumerGroupId: name, topics }))
+    await transaction.send({ topic: name, messages: [{ value: 'tea' }] })
+    await transaction.commit()
   }
 }
 

@@ -8,6 +8,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import type { Peer } from '#src/peers/peer.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import { freePort } from '../../harness/ports.js'
+import { atEnd } from '../../support/at-end.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { spawnBroker } from '../../support/spawned-broker.js'
 import { eventually } from '../../support/wait.js'
@@ -57,19 +58,16 @@ export type Work = keyof typeof works
 /** Creates the topics with a broker of its own, so that no counted broker remembers having written the old records. */
 export async function fillDirectory(data: string): Promise<void> {
   const broker = await spawnBroker({ port: await freePort(2), data })
-  try {
-    const peer = await connectTo(`127.0.0.1:${broker.port}`)
-    const wanted = Object.entries(topics).map(([name, topic]) => {
-      return { name, replicationFactor: 1, assignments: [], ...topic }
-    })
-    const created = await peer.send(CreateTopics, 5, { topics: wanted, timeoutMs: 60_000 })
-    for (const { name, errorCode } of created.topics) assert.equal(errorCode, ErrorCode.NONE, `CreateTopics of ${name}`)
-    await waitForLeaders(peer)
-    const batch = buildSizedBatch(OLD.batchBytes)
-    await repeat(OLD.fileBytes / OLD.batchBytes, () => produce(peer, 'old', range(topics.old.numPartitions), batch))
-  } finally {
-    await broker.end()
-  }
+  await using _broker = atEnd(() => broker.end())
+  const peer = await connectTo(`127.0.0.1:${broker.port}`)
+  const wanted = Object.entries(topics).map(([name, topic]) => {
+    return { name, replicationFactor: 1, assignments: [], ...topic }
+  })
+  const created = await peer.send(CreateTopics, 5, { topics: wanted, timeoutMs: 60_000 })
+  for (const { name, errorCode } of created.topics) assert.equal(errorCode, ErrorCode.NONE, `CreateTopics of ${name}`)
+  await waitForLeaders(peer)
+  const batch = buildSizedBatch(OLD.batchBytes)
+  await repeat(OLD.fileBytes / OLD.batchBytes, () => produce(peer, 'old', range(topics.old.numPartitions), batch))
 }
 
 export async function waitForLeaders(peer: Peer): Promise<void> {
@@ -151,13 +149,10 @@ function cacheOnlyStart(path: string, cachedBytes: number): void {
   const calls = loadLinuxCalls()
   assert.ok(calls !== null, 'the optional package for Linux system calls is missing')
   const descriptor = openSync(path, 'r')
-  try {
-    if (cachedBytes > 0) readFileSync(descriptor)
-    fsyncSync(descriptor)
-    calls.dropCached(descriptor, cachedBytes, OLD.fileBytes)
-  } finally {
-    closeSync(descriptor)
-  }
+  using _descriptor = atEnd(() => closeSync(descriptor))
+  if (cachedBytes > 0) readFileSync(descriptor)
+  fsyncSync(descriptor)
+  calls.dropCached(descriptor, cachedBytes, OLD.fileBytes)
 }
 
 /** Sends one fetch, and returns the size of the records for each partition. */

@@ -6,6 +6,7 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
+import { closing } from '../../harness/checks.js'
 import { askAddress, connectTo } from '../../support/cluster-client.js'
 import { type Entry, entriesOf, markerOf, parseBatches } from './batches.js'
 import { type Cluster, VICTIM } from './cluster.js'
@@ -31,21 +32,17 @@ export async function leaderAddress(cluster: Cluster, topic: string): Promise<st
 export async function produce(cluster: Cluster, name: string, batches: readonly NewRecord[][]): Promise<void> {
   const waiting = batches.map(records => buildBatch({ records }))
   const error = await cluster.eventually(async () => {
-    const peer = await connectTo(await leaderAddress(cluster, name))
-    try {
-      for (; waiting.length > 0; waiting.shift()) {
-        const topicData = [{ name, partitionData: [{ index: 0, records: waiting[0]! }] }]
-        const { responses } = await peer.send(Produce, 11, { acks: -1, timeoutMs: 30_000, topicData })
-        const { errorCode } = responses[0]!.partitionResponses[0]!
-        if (errorCode === ErrorCode.NONE) continue
-        const refusals: number[] = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_ENOUGH_REPLICAS]
-        assert(!refusals.includes(errorCode), `Produce to ${name} gets ${errorName(errorCode)}`)
-        return errorName(errorCode)
-      }
-      return null
-    } finally {
-      peer.close()
+    using peer = closing(await connectTo(await leaderAddress(cluster, name)))
+    for (; waiting.length > 0; waiting.shift()) {
+      const topicData = [{ name, partitionData: [{ index: 0, records: waiting[0]! }] }]
+      const { responses } = await peer.send(Produce, 11, { acks: -1, timeoutMs: 30_000, topicData })
+      const { errorCode } = responses[0]!.partitionResponses[0]!
+      if (errorCode === ErrorCode.NONE) continue
+      const refusals: number[] = [ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.NOT_ENOUGH_REPLICAS]
+      assert(!refusals.includes(errorCode), `Produce to ${name} gets ${errorName(errorCode)}`)
+      return errorName(errorCode)
     }
+    return null
   })
   assert(error === null, `Produce to ${name} gets ${error}`)
 }
@@ -62,30 +59,26 @@ async function logStartOffset(address: string, name: string): Promise<number> {
 export async function consume(address: string, topic: string): Promise<Entry[]> {
   const entries: Entry[] = []
   let next = await logStartOffset(address, topic)
-  const peer = await connectTo(address)
-  try {
-    for (;;) {
-      const fetchOffset = next
-      const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: FETCH_BYTES }]
-      const request = { maxWaitMs: 0, minBytes: 0, isolationLevel: 1, topics: [{ topic, partitions }] }
-      const fetched = (await peer.send(Fetch, 12, request)).responses[0]!.partitions[0]!
-      const progress = `at offset ${next}, after ${entries.length} records`
-      assert(fetched.errorCode === 0, `gets ${errorName(fetched.errorCode)} ${progress}`)
-      if (next === fetched.highWatermark) return entries
-      assert(next < fetched.lastStableOffset, `waits for an open transaction ${progress}`)
+  using peer = closing(await connectTo(address))
+  for (;;) {
+    const fetchOffset = next
+    const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: FETCH_BYTES }]
+    const request = { maxWaitMs: 0, minBytes: 0, isolationLevel: 1, topics: [{ topic, partitions }] }
+    const fetched = (await peer.send(Fetch, 12, request)).responses[0]!.partitions[0]!
+    const progress = `at offset ${next}, after ${entries.length} records`
+    assert(fetched.errorCode === 0, `gets ${errorName(fetched.errorCode)} ${progress}`)
+    if (next === fetched.highWatermark) return entries
+    assert(next < fetched.lastStableOffset, `waits for an open transaction ${progress}`)
 
-      let aborted = fetched.abortedTransactions ?? []
-      for (const batch of parseBatches(Buffer.from(fetched.records ?? []))) {
-        const own = aborted.filter(one => one.producerId === batch.producerId && one.firstOffset <= batch.lastOffset)
-        if (markerOf(batch) === 'abort') aborted = aborted.filter(one => !own.includes(one))
-        const isHidden = batch.isControl || (batch.isTransactional && own.length > 0)
-        if (!isHidden) entries.push(...entriesOf(batch).filter(({ offset }) => offset >= next))
-        next = Math.max(next, batch.lastOffset + 1)
-      }
-      assert(next > fetchOffset, `gets no batch ${progress}`)
+    let aborted = fetched.abortedTransactions ?? []
+    for (const batch of parseBatches(Buffer.from(fetched.records ?? []))) {
+      const own = aborted.filter(one => one.producerId === batch.producerId && one.firstOffset <= batch.lastOffset)
+      if (markerOf(batch) === 'abort') aborted = aborted.filter(one => !own.includes(one))
+      const isHidden = batch.isControl || (batch.isTransactional && own.length > 0)
+      if (!isHidden) entries.push(...entriesOf(batch).filter(({ offset }) => offset >= next))
+      next = Math.max(next, batch.lastOffset + 1)
     }
-  } finally {
-    peer.close()
+    assert(next > fetchOffset, `gets no batch ${progress}`)
   }
 }
 

@@ -5,6 +5,7 @@ import { DeleteGroups } from '#protocol/messages/delete-groups.js'
 import { DescribeShareGroupOffsets } from '#protocol/messages/describe-share-group-offsets.js'
 import { ShareAcknowledge } from '#protocol/messages/share-acknowledge.js'
 import { ShareFetch } from '#protocol/messages/share-fetch.js'
+import { atEnd } from '../../support/at-end.js'
 import { askAddress } from '../../support/cluster-client.js'
 import { eventually } from '../../support/wait.js'
 import { connect } from '../disk/content.js'
@@ -117,31 +118,28 @@ export class ShareBacklog {
     const limits = { maxWaitMs: 500, minBytes: 1, maxBytes: 1 << 20, maxRecords: 500, batchSize: 500 }
     const delivered: Delivery[] = []
     let epoch = 0
-    try {
-      await eventually(async () => {
-        const request = {
-          ...member,
-          ...limits,
-          shareSessionEpoch: epoch++,
-          topics: topicsWith([]),
-          forgottenTopicsData: [],
-        }
-        const { responses } = succeeded(await peer.send(ShareFetch, 1, request))
-        for (const { firstOffset, lastOffset, deliveryCount: count } of responses[0]?.partitions[0]?.acquiredRecords ??
-          [])
-          for (let offset = firstOffset; offset <= lastOffset; offset++) delivered.push({ offset, count })
-        assert.equal(delivered.at(-1)?.offset, this.#endOffset - 1, `${name} does not deliver the last record`)
-      }, WAIT_MS)
-      assert.deepEqual(delivered, expected)
-      succeeded(
-        await peer.send(ShareAcknowledge, 1, {
-          ...member,
-          shareSessionEpoch: CLOSE_SESSION,
-          topics: topicsWith(delivered),
-        }),
-      )
-    } finally {
-      peer.close()
-    }
+    using _peer = atEnd(() => peer.close())
+    await eventually(async () => {
+      const request = {
+        ...member,
+        ...limits,
+        shareSessionEpoch: epoch++,
+        topics: topicsWith([]),
+        forgottenTopicsData: [],
+      }
+      const { responses } = succeeded(await peer.send(ShareFetch, 1, request))
+      for (const { firstOffset, lastOffset, deliveryCount: count } of responses[0]?.partitions[0]?.acquiredRecords ??
+        [])
+        for (let offset = firstOffset; offset <= lastOffset; offset++) delivered.push({ offset, count })
+      assert.equal(delivered.at(-1)?.offset, this.#endOffset - 1, `${name} does not deliver the last record`)
+    }, WAIT_MS)
+    assert.deepEqual(delivered, expected)
+    succeeded(
+      await peer.send(ShareAcknowledge, 1, {
+        ...member,
+        shareSessionEpoch: CLOSE_SESSION,
+        topics: topicsWith(delivered),
+      }),
+    )
   }
 }

@@ -4,6 +4,7 @@ import { check, type SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { fieldsAt, startMockCollector } from '../../src/services/metrics/mock-collector.js'
+import { atEnd } from '../../support/at-end.js'
 import { codeBlocks } from '../../support/markdown.js'
 import type { MonitoredNode } from './nodes.js'
 
@@ -50,15 +51,12 @@ async function runScript(script: string): Promise<void> {
     await exported
     await runOrThrow('bash', ['-c', `kill ${line.slice('node '.length)} || true`])
   }
-  try {
-    await runOrThrow('bash', ['-eo', 'pipefail', '-c', lines.join('\n')], {
-      env: { NODE: process.execPath, no_proxy: '*' },
-      onLine,
-    })
-    const request = await exported
-    assert.notEqual(request, null, 'the collector got nothing')
-    if (request) assert.ok(fieldsAt(request[1], 1, 2, 2, 1).map(String).includes('ottla_ready'))
-  } finally {
-    collector.close()
-  }
+  using _collector = atEnd(() => collector.close())
+  await runOrThrow('bash', ['-eo', 'pipefail', '-c', lines.join('\n')], {
+    env: { NODE: process.execPath, no_proxy: '*' },
+    onLine,
+  })
+  const request = await exported
+  assert.notEqual(request, null, 'the collector got nothing')
+  if (request) assert.ok(fieldsAt(request[1], 1, 2, 2, 1).map(String).includes('ottla_ready'))
 }

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { runOrThrow } from '../../harness/process.js'
+import { atEnd } from '../../support/at-end.js'
 import {
   AWS_ANSWERS_FILE,
   AWS_CASES,
@@ -32,19 +33,14 @@ interface SdkRequest {
 
 export async function checkSdkAnswers(writes: boolean): Promise<void> {
   const folder = makeTemporaryDirectory()
-  try {
-    const inputs = AWS_CASES.map(withDefaults)
-    // Each case has its own home folder, because the SDK for JavaScript reads each path only once.
-    const cases = inputs.map((input, at) => ({ ...input, variables: prepareHome(join(folder.path, `${at}`), input) }))
-    const [botocore, javaScript] = [await askBotocore(cases), await askJavaScript(cases)]
-    const lines = inputs.map((input, at) =>
-      JSON.stringify({ input, botocore: botocore[at], javaScript: javaScript[at] }),
-    )
-    if (writes) writeFileSync(AWS_ANSWERS_FILE, gzipSync(lines.join('\n')))
-    assert.deepEqual(String(gunzipSync(readFileSync(AWS_ANSWERS_FILE))).split('\n'), lines)
-  } finally {
-    await folder.remove()
-  }
+  await using _folder = atEnd(() => folder.remove())
+  const inputs = AWS_CASES.map(withDefaults)
+  // Each case has its own home folder, because the SDK for JavaScript reads each path only once.
+  const cases = inputs.map((input, at) => ({ ...input, variables: prepareHome(join(folder.path, `${at}`), input) }))
+  const [botocore, javaScript] = [await askBotocore(cases), await askJavaScript(cases)]
+  const lines = inputs.map((input, at) => JSON.stringify({ input, botocore: botocore[at], javaScript: javaScript[at] }))
+  if (writes) writeFileSync(AWS_ANSWERS_FILE, gzipSync(lines.join('\n')))
+  assert.deepEqual(String(gunzipSync(readFileSync(AWS_ANSWERS_FILE))).split('\n'), lines)
 }
 
 async function askBotocore(cases: readonly PreparedCase[]): Promise<string[][]> {

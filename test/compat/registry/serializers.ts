@@ -10,6 +10,7 @@ import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
 import { commandsFor } from '../../src/cli/admin/run.js'
+import { atEnd } from '../../support/at-end.js'
 import { compatDirectory } from '../broker.js'
 import { npmPackages, pythonPackages } from '../cache.js'
 import { compileJava } from '../java.js'
@@ -127,16 +128,13 @@ export async function checkLogins(parent: SuiteContext, clients: Clients): Promi
     url: broker.registryUrl!,
     login: { username, password },
   })
-  try {
-    await runTasks(context, clients, as('writer'), client => tasksFor(client, 'write', 'writes with a login'))
-    await runTasks(context, clients, as('reader'), client => [
-      ...tasksFor(client, 'read', 'reads with a login'),
-      ...tasksFor(client, 'refuse', 'cannot register without the permission', { status: 403 }),
-    ])
-    await runTasks(context, clients, as('writer', 'wrong'), client =>
-      tasksFor(client, 'refuse', 'cannot register with a wrong password', { status: 401 }).slice(0, 1),
-    )
-  } finally {
-    await broker.close()
-  }
+  await using _broker = atEnd(() => broker.close())
+  await runTasks(context, clients, as('writer'), client => tasksFor(client, 'write', 'writes with a login'))
+  await runTasks(context, clients, as('reader'), client => [
+    ...tasksFor(client, 'read', 'reads with a login'),
+    ...tasksFor(client, 'refuse', 'cannot register without the permission', { status: 403 }),
+  ])
+  await runTasks(context, clients, as('writer', 'wrong'), client =>
+    tasksFor(client, 'refuse', 'cannot register with a wrong password', { status: 401 }).slice(0, 1),
+  )
 }

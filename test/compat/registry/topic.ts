@@ -4,6 +4,7 @@ import { type EmbeddedBroker, type RecordToProduce, type StartBrokerOptions, sta
 import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { Program } from '../../harness/program.js'
+import { atEnd } from '../../support/at-end.js'
 import { eventually } from '../../support/wait.js'
 import { demand, runScript } from './exchange.js'
 import { readRecorded, writeRecorded } from './recorded.js'
@@ -20,12 +21,8 @@ export async function withBroker<T>(
   options: StartBrokerOptions,
   body: (broker: EmbeddedBroker) => Promise<T>,
 ): Promise<T> {
-  const broker = await startBroker(options)
-  try {
-    return await body(broker)
-  } finally {
-    await broker.close()
-  }
+  await using broker = await startBroker(options)
+  return await body(broker)
 }
 
 /** Runs a shell command that starts another registry on the broker. */
@@ -34,16 +31,13 @@ async function withOther<T>(command: string, broker: EmbeddedBroker, body: (url:
   const url = `http://127.0.0.1:${port}`
   const env = { PORT: String(port), BOOTSTRAP: broker.bootstrapServers }
   const program = new Program('other-registry', ['sh', '-c', command], { env })
-  try {
-    // It accepts writes only after it has read the topic and won its election.
-    await eventually(async () => {
-      program.assertRunning()
-      await demand(url, put('/config', { compatibility: (await demand(url, get('/config'))).compatibilityLevel }))
-    }, 120_000)
-    return await body(url)
-  } finally {
-    await program.ended(0)
-  }
+  await using _program = atEnd(() => program.ended(0))
+  // It accepts writes only after it has read the topic and won its election.
+  await eventually(async () => {
+    program.assertRunning()
+    await demand(url, put('/config', { compatibility: (await demand(url, get('/config'))).compatibilityLevel }))
+  }, 120_000)
+  return await body(url)
 }
 
 /** Records what another registry writes to the topic, and what it serves then. */

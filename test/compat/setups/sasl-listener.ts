@@ -11,6 +11,7 @@ import { NodeSasl } from '#src/security/sasl/node-sasl.js'
 import { parseServerFirst } from '#src/security/sasl/scram/messages.js'
 import { SaslSettings } from '#src/security/sasl/settings.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
+import { closing } from '../../harness/checks.js'
 import { mapOf, type Options, saslConfig, userRecord } from '../../src/security/sasl/support.js'
 import { askKafkaCode } from './kafka-code.js'
 import type { Outcome } from './part.js'
@@ -107,22 +108,18 @@ async function runOttla({ options, properties = {}, scramUsers = [], logins = []
   image.setPosition(1, 1)
   const config = saslConfig(options)
   const stored = () => ({ storedRecords: () => [], bootstrapRecords: () => [] })
-  const sasl = await NodeSasl.open({ config, ports, image: () => image, stored })
-  try {
-    const listener = sasl.listener('A')!
-    const results: LoginResult[] = []
-    for (const login of logins) results.push(await logIn(listener, login))
-    if (!listener.names.includes('PLAIN')) return { logins: results }
-    const source = { options: config.effective, staticOptions: config.effective, listenerName: 'A' }
-    const settings = new SaslSettings({ ...source, mechanism: 'PLAIN', mechanismOption: '' }, ports)
-    const own = ['username', 'password'].flatMap(key => settings.jaas.get(key) ?? [])
-    return {
-      logins: results,
-      users: Object.fromEntries(settings.jaasWithPrefix('user_')),
-      own: own.length === 2 ? own : [],
-    }
-  } finally {
-    sasl.close()
+  using sasl = closing(await NodeSasl.open({ config, ports, image: () => image, stored }))
+  const listener = sasl.listener('A')!
+  const results: LoginResult[] = []
+  for (const login of logins) results.push(await logIn(listener, login))
+  if (!listener.names.includes('PLAIN')) return { logins: results }
+  const source = { options: config.effective, staticOptions: config.effective, listenerName: 'A' }
+  const settings = new SaslSettings({ ...source, mechanism: 'PLAIN', mechanismOption: '' }, ports)
+  const own = ['username', 'password'].flatMap(key => settings.jaas.get(key) ?? [])
+  return {
+    logins: results,
+    users: Object.fromEntries(settings.jaasWithPrefix('user_')),
+    own: own.length === 2 ? own : [],
   }
 }
 

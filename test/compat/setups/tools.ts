@@ -2,6 +2,7 @@
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker } from '#src/index.js'
 import { runScript } from '../../src/cli/container/kafka-tools/support.js'
+import { atEnd } from '../../support/at-end.js'
 import { ToolServer } from '../tool-server.js'
 import type { Outcome, Part } from './part.js'
 
@@ -104,33 +105,26 @@ export const toolsPart: Part = {
   ],
   async run() {
     const server = new ToolServer()
-    try {
-      const [kafka, ottla] = [await resultsOf((tool, args) => server.run(tool, args, {})), await resultsOf(runScript)]
-      return COMMANDS.map((command, at): Outcome => {
-        const details = `${kafka[at]!.stderr.slice(0, 300)}\n${ottla[at]!.stderr}`
-        return { name: `${at + 1}: ${command}`, kafka: kafka[at]!.text, ottla: ottla[at]!.text, details }
-      })
-    } finally {
-      server.end()
-    }
+    using _server = atEnd(() => server.end())
+    const [kafka, ottla] = [await resultsOf((tool, args) => server.run(tool, args, {})), await resultsOf(runScript)]
+    return COMMANDS.map((command, at): Outcome => {
+      const details = `${kafka[at]!.stderr.slice(0, 300)}\n${ottla[at]!.stderr}`
+      return { name: `${at + 1}: ${command}`, kafka: kafka[at]!.text, ottla: ottla[at]!.text, details }
+    })
   },
 }
 
 async function resultsOf(run: Run): Promise<{ text: string; stderr: string }[]> {
   const options = { 'authorizer.class.name': STANDARD_AUTHORIZER, 'super.users': 'User:ANONYMOUS' }
-  const node = await startBroker({ options, topics: { t: {} } })
-  try {
-    const results = []
-    for (const command of COMMANDS) {
-      const [tool, ...args] = command.split(' ')
-      const { code, stdout, stderr } = await run(tool!, ['--bootstrap-server', node.bootstrapServers, ...args])
-      // Errors are worded differently: Kafka's tools print stack traces, and even passwords.
-      results.push({ text: code === 0 ? `status 0\n${sorted(stdout)}` : `status ${code}`, stderr })
-    }
-    return results
-  } finally {
-    await node.close()
+  await using node = await startBroker({ options, topics: { t: {} } })
+  const results = []
+  for (const command of COMMANDS) {
+    const [tool, ...args] = command.split(' ')
+    const { code, stdout, stderr } = await run(tool!, ['--bootstrap-server', node.bootstrapServers, ...args])
+    // Errors are worded differently: Kafka's tools print stack traces, and even passwords.
+    results.push({ text: code === 0 ? `status 0\n${sorted(stdout)}` : `status ${code}`, stderr })
   }
+  return results
 }
 
 /** Kafka's tools print in the order of hash tables. So each entry gets its heading, and then all lines are sorted. */

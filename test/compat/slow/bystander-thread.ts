@@ -17,6 +17,7 @@ import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { SaslAuthenticate } from '#protocol/messages/sasl-authenticate.js'
 import { SaslHandshake } from '#protocol/messages/sasl-handshake.js'
 import type { Peer } from '#src/peers/peer.js'
+import { atEnd } from '../../support/at-end.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { MainThreadWatch } from './main-thread.js'
 import { batchOf, produce } from './topics.js'
@@ -97,15 +98,12 @@ async function createTopic(peer: Peer): Promise<void> {
 }
 
 async function logIn(peer: Peer): Promise<void> {
-  try {
-    succeed((await peer.send(SaslHandshake, 1, { mechanism: 'OAUTHBEARER' })).errorCode)
-    const authBytes = Buffer.from(`n,,\x01auth=Bearer ${oauth!.token}\x01\x01`)
-    const response = await peer.send(SaslAuthenticate, 1, { authBytes })
-    succeed(response.errorCode)
-    assert.equal(response.authBytes.length, 0, 'the token was refused')
-  } finally {
-    peer.close()
-  }
+  using _peer = atEnd(() => peer.close())
+  succeed((await peer.send(SaslHandshake, 1, { mechanism: 'OAUTHBEARER' })).errorCode)
+  const authBytes = Buffer.from(`n,,\x01auth=Bearer ${oauth!.token}\x01\x01`)
+  const response = await peer.send(SaslAuthenticate, 1, { authBytes })
+  succeed(response.errorCode)
+  assert.equal(response.authBytes.length, 0, 'the token was refused')
 }
 
 const errors: Record<string, string> = {}

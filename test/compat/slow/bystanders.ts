@@ -4,6 +4,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import type { TestNode } from '../../harness/node.js'
+import { atEnd } from '../../support/at-end.js'
 import type { BystanderPlan, Disturbance, Waits } from './bystander-thread.js'
 import { SETTLE_MS, type SlowCluster } from './cluster.js'
 import { watchMetadataLog } from './metadata-log.js'
@@ -58,24 +59,21 @@ export async function observe(cluster: SlowCluster, run: Run, what: Observation,
     ...(oauth !== undefined && { oauth }),
   }
   const thread = new Worker(new URL('./bystander-thread.js', import.meta.url), { workerData })
-  try {
-    const [calm] = (await once(thread, 'message')) as [Waits]
-    const leadsQuorum = (await cluster.quorumLeader()) === victim
-    run.figure('node', `${victim.id}${leadsQuorum ? ' (quorum leader)' : ''}`)
-    const unrest = watchMetadataLog(cluster.after(victim))
-    await body()
-    await pause(AFTERMATH_MS)
-    thread.postMessage('stop')
-    const [disturbance] = (await once(thread, 'message')) as [Disturbance]
-    judgeWaits(run, calm, disturbance)
-    const { fenced, elections } = unrest()
-    run.figure('fenced', fenced.join() || 'none')
-    run.figure('elections', elections)
-    for (const id of fenced) if (!mayStepDown || id !== victim.id) run.missed(`broker ${id} was fenced`)
-    if (elections > (mayStepDown && leadsQuorum ? 1 : 0)) run.missed(`the quorum elected ${elections} new leaders`)
-  } finally {
-    await thread.terminate()
-  }
+  await using _thread = atEnd(() => thread.terminate())
+  const [calm] = (await once(thread, 'message')) as [Waits]
+  const leadsQuorum = (await cluster.quorumLeader()) === victim
+  run.figure('node', `${victim.id}${leadsQuorum ? ' (quorum leader)' : ''}`)
+  const unrest = watchMetadataLog(cluster.after(victim))
+  await body()
+  await pause(AFTERMATH_MS)
+  thread.postMessage('stop')
+  const [disturbance] = (await once(thread, 'message')) as [Disturbance]
+  judgeWaits(run, calm, disturbance)
+  const { fenced, elections } = unrest()
+  run.figure('fenced', fenced.join() || 'none')
+  run.figure('elections', elections)
+  for (const id of fenced) if (!mayStepDown || id !== victim.id) run.missed(`broker ${id} was fenced`)
+  if (elections > (mayStepDown && leadsQuorum ? 1 : 0)) run.missed(`the quorum elected ${elections} new leaders`)
 }
 
 function judgeWaits(run: Run, calm: Waits, { waits, begins, errors, blockedMs, places }: Disturbance): void {

@@ -7,6 +7,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { baseOffset, batchPositions, lastOffset } from '#protocol/records/batch.js'
 import { median } from '../../bench/works.js'
 import type { Kind, TestNode } from '../../harness/node.js'
+import { atEnd } from '../../support/at-end.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { CLOUD_VOLUME, type SlowDisk } from '../../support/slow/disk.js'
 import { eventually } from '../../support/wait.js'
@@ -60,28 +61,25 @@ async function consume(node: TestNode): Promise<number> {
   const peer = await connectTo(node.address)
   const offsets = new Map(PARTITIONS.map(partition => [partition, START_OFFSET]))
   const begun = performance.now()
-  try {
-    while ([...offsets.values()].some(offset => offset < END_OFFSET)) {
-      assert.ok(performance.now() - begun < SETTLE_MS, 'the cold consumer does not reach the end')
-      const partitions = [...offsets].map(([partition, fetchOffset]) => {
-        return { partition, fetchOffset, partitionMaxBytes: PARTITION_BYTES_MAX }
-      })
-      const { responses } = await peer.send(Fetch, 11, { ...FETCH, topics: [{ topic: TOPIC, partitions }] })
-      for (const { partitionIndex, errorCode, records } of responses.flatMap(response => response.partitions)) {
-        // A node that was fenced leads the partition again later.
-        if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) continue
-        assert.equal(errorCode, ErrorCode.NONE, `Fetch of ${TOPIC}-${partitionIndex} returned ${errorCode}`)
-        for (const position of records === null ? [] : batchPositions(records)) {
-          assert.equal(baseOffset(records!, position), offsets.get(partitionIndex))
-          offsets.delete(partitionIndex)
-          offsets.set(partitionIndex, lastOffset(records!, position) + 1)
-        }
+  using _peer = atEnd(() => peer.close())
+  while ([...offsets.values()].some(offset => offset < END_OFFSET)) {
+    assert.ok(performance.now() - begun < SETTLE_MS, 'the cold consumer does not reach the end')
+    const partitions = [...offsets].map(([partition, fetchOffset]) => {
+      return { partition, fetchOffset, partitionMaxBytes: PARTITION_BYTES_MAX }
+    })
+    const { responses } = await peer.send(Fetch, 11, { ...FETCH, topics: [{ topic: TOPIC, partitions }] })
+    for (const { partitionIndex, errorCode, records } of responses.flatMap(response => response.partitions)) {
+      // A node that was fenced leads the partition again later.
+      if (errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) continue
+      assert.equal(errorCode, ErrorCode.NONE, `Fetch of ${TOPIC}-${partitionIndex} returned ${errorCode}`)
+      for (const position of records === null ? [] : batchPositions(records)) {
+        assert.equal(baseOffset(records!, position), offsets.get(partitionIndex))
+        offsets.delete(partitionIndex)
+        offsets.set(partitionIndex, lastOffset(records!, position) + 1)
       }
     }
-    return performance.now() - begun
-  } finally {
-    peer.close()
   }
+  return performance.now() - begun
 }
 
 async function restart(cluster: SlowCluster, node: TestNode, kind: Kind = node.kind): Promise<void> {

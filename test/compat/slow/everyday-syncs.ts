@@ -6,6 +6,7 @@
  */
 import { join } from 'node:path'
 import { Program } from '../../harness/program.js'
+import { atEnd } from '../../support/at-end.js'
 import { SlowCalls } from '../../support/slow/calls.js'
 import { compatDirectory } from '../broker.js'
 import { confluentPython } from '../suites/confluent.js'
@@ -62,16 +63,13 @@ export function everydaySyncs(size: number, syncMs: number): Case {
     run: async (subject, runs, report) => {
       const calls = new SlowCalls()
       const plan = { name, size, directories: ['fast'], env: () => calls.env, options } as const
-      try {
-        for (let left = runs; left > 0; left--) {
-          calls.delaySyncs(null)
-          await SlowCluster.run(subject, plan, cluster => {
-            calls.delaySyncs(syncMs)
-            return report.measure(run => runApplications(cluster, run))
-          })
-        }
-      } finally {
-        calls.close()
+      using _calls = atEnd(() => calls.close())
+      for (let left = runs; left > 0; left--) {
+        calls.delaySyncs(null)
+        await SlowCluster.run(subject, plan, cluster => {
+          calls.delaySyncs(syncMs)
+          return report.measure(run => runApplications(cluster, run))
+        })
       }
     },
   }

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { ErrorCode } from '#protocol/errors.js'
 import { DeleteRecords } from '#protocol/messages/delete-records.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { atEnd } from '../../support/at-end.js'
 import { SlowCalls } from '../../support/slow/calls.js'
 import { eventually } from '../../support/wait.js'
 import { observe, prepareBystanders } from './bystanders.js'
@@ -65,14 +66,11 @@ export const slowSyncs: Case = {
         })
       }
     }
-    try {
-      await SlowCluster.run(
-        subject,
-        { name: 'syncs', size: 1, directories: ['fast'], env: () => calls.env, options },
-        body,
-      )
-    } finally {
-      calls.close()
-    }
+    using _calls = atEnd(() => calls.close())
+    await SlowCluster.run(
+      subject,
+      { name: 'syncs', size: 1, directories: ['fast'], env: () => calls.env, options },
+      body,
+    )
   },
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { GapMeter } from '../../chaos/gaps.js'
 import { Program } from '../../harness/program.js'
+import { atEnd } from '../../support/at-end.js'
 import { eventually } from '../../support/wait.js'
 import { compatDirectory } from '../broker.js'
 import { compileClient, startJava } from '../java.js'
@@ -57,12 +58,9 @@ export class Writers {
     writers.#programs.push(
       new Program('slow-librdkafka', script, { onLine: line => writers.#hear('librdkafka', line) }),
     )
-    try {
-      await writers.untilAcknowledged()
-      await body(writers)
-    } finally {
-      await Promise.all(writers.#programs.map(program => program.ended(0)))
-    }
+    await using _writers = atEnd(() => Promise.all(writers.#programs.map(program => program.ended(0))))
+    await writers.untilAcknowledged()
+    await body(writers)
   }
 
   /** Resolves when each client has got a new acknowledgement for each partition. */

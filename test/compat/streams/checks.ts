@@ -255,9 +255,7 @@ class Run {
 }
 
 function add(lists: Map<string, string[]>, key: string, value: string): void {
-  const list = lists.get(key)
-  if (list === undefined) lists.set(key, [value])
-  else list.push(value)
+  lists.getOrInsert(key, []).push(value)
 }
 
 function sorted(lists: ReadonlyMap<string, readonly string[]>): [string, readonly string[]][] {

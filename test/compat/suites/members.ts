@@ -1,5 +1,6 @@
 /** The consumer group checks that kcat and Kafka's verifiable consumer share. */
 import assert from 'node:assert/strict'
+import { atEnd } from '../../support/at-end.js'
 import { eventually } from '../../support/wait.js'
 
 /** A process that is a member of a group until it is stopped. */
@@ -29,18 +30,15 @@ export async function joinAndLeave<Member extends GroupMember>(
   inspect: (members: readonly Member[]) => Promise<void>,
 ): Promise<void> {
   const members: Member[] = []
-  try {
-    for (const shares of [[6], [3, 3], [2, 2, 2]]) {
-      members.push(start())
-      await settled(members, shares)
-    }
-    await inspect(members)
-    for (const shares of [[3, 3], [6]]) {
-      await members.shift()?.stop()
-      await settled(members, shares)
-    }
-  } finally {
-    await Promise.all(members.map(member => member.stop()))
+  await using _members = atEnd(() => Promise.all(members.map(member => member.stop())))
+  for (const shares of [[6], [3, 3], [2, 2, 2]]) {
+    members.push(start())
+    await settled(members, shares)
+  }
+  await inspect(members)
+  for (const shares of [[3, 3], [6]]) {
+    await members.shift()?.stop()
+    await settled(members, shares)
   }
 }
 
@@ -51,17 +49,14 @@ export async function killAndReturn<Member extends GroupMember>(
 ): Promise<void> {
   const [first, second] = [start('first'), start('second')]
   const members = [first, second]
-  try {
-    await settled(members, [1, 1])
-    const owned = first.assigned
-    const { assignments } = second
-    await first.stop('SIGKILL')
-    const returned = start('first')
-    members.push(returned)
-    await eventually(async () => assert.deepEqual(returned.assigned, owned))
-    await inspect(returned)
-    assert.equal(second.assignments, assignments, 'the other member does not notice')
-  } finally {
-    await Promise.all(members.map(member => member.stop()))
-  }
+  await using _members = atEnd(() => Promise.all(members.map(member => member.stop())))
+  await settled(members, [1, 1])
+  const owned = first.assigned
+  const { assignments } = second
+  await first.stop('SIGKILL')
+  const returned = start('first')
+  members.push(returned)
+  await eventually(async () => assert.deepEqual(returned.assigned, owned))
+  await inspect(returned)
+  assert.equal(second.assignments, assignments, 'the other member does not notice')
 }

@@ -202,9 +202,7 @@ export class GroupHistory {
   willCommit(partition: string, offset: number): void {
     this.#tried.set(partition, Math.max(offset, this.#tried.get(partition) ?? -1))
     if (offset >= this.floor(partition)) return
-    const lowered = this.#lowered.get(partition)
-    if (lowered === undefined) this.#lowered.set(partition, new Set([offset]))
-    else lowered.add(offset)
+    this.#lowered.getOrInsertComputed(partition, () => new Set()).add(offset)
   }
 
   /** `disastersBefore`: the number of disasters when the commit was sent. */
@@ -249,14 +247,10 @@ export class History {
 
   partition(topic: string, partition: number): PartitionHistory {
     const name = `${topic}-${partition}`
-    let found = this.partitions.get(name)
-    if (found === undefined) this.partitions.set(name, (found = new PartitionHistory(topic, partition)))
-    return found
+    return this.partitions.getOrInsertComputed(name, () => new PartitionHistory(topic, partition))
   }
 
   group(name: string): GroupHistory {
-    let found = this.groups.get(name)
-    if (found === undefined) this.groups.set(name, (found = new GroupHistory(name)))
-    return found
+    return this.groups.getOrInsertComputed(name, () => new GroupHistory(name))
   }
 }

@@ -296,16 +296,11 @@ export class LogWatcher {
 
   #reached(nodeId: number, partition: string): Reached {
     const { reached } = this.#of(nodeId)
-    let found = reached.get(partition)
-    if (found === undefined) reached.set(partition, (found = { baseOffset: 0, endByEpoch: new Map() }))
-    return found
+    return reached.getOrInsertComputed(partition, () => ({ baseOffset: 0, endByEpoch: new Map() }))
   }
 
   #of(nodeId: number): NodeLogs {
-    let found = this.#nodes.get(nodeId)
-    if (found === undefined)
-      this.#nodes.set(nodeId, (found = { logs: new Map(), futures: new Map(), reached: new Map() }))
-    return found
+    return this.#nodes.getOrInsertComputed(nodeId, () => ({ logs: new Map(), futures: new Map(), reached: new Map() }))
   }
 
   changed(nodeId: number, disk: SimDisk, change: DiskChange): void {
@@ -436,9 +431,7 @@ export class LogWatcher {
   #held(nodeId: number, { partition, isFuture }: FolderPlace): Map<string, NodeLog> {
     const { logs, futures } = this.#of(nodeId)
     const all = isFuture ? futures : logs
-    let held = all.get(partition)
-    if (held === undefined) all.set(partition, (held = new Map()))
-    return held
+    return all.getOrInsertComputed(partition, () => new Map())
   }
 
   #log(nodeId: number, place: FolderPlace): NodeLog {
@@ -519,8 +512,7 @@ export class LogWatcher {
   #match(nodeId: number, partition: string, found: LoggedBatch): void {
     // The files of this topic do not tell which of the topics with its name they belong to.
     if (this.isRecreated(partition)) return
-    let offsets = this.#seen.get(partition)
-    if (offsets === undefined) this.#seen.set(partition, (offsets = new Map()))
+    const offsets = this.#seen.getOrInsertComputed(partition, () => new Map())
     const known = offsets.get(found.baseOffset)
     const same = known?.find(other => other.leaderEpoch === found.leaderEpoch)
     if (same === undefined) {

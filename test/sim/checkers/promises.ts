@@ -37,9 +37,7 @@ export class PromiseChecker {
   }
 
   #sentBy(connection: SimConnection): Sent {
-    let sent = this.#sent.get(connection)
-    if (sent === undefined) this.#sent.set(connection, (sent = { rest: null, asked: new Map() }))
-    return sent
+    return this.#sent.getOrInsertComputed(connection, () => ({ rest: null, asked: new Map() }))
   }
 
   /** The bytes leave a process. */

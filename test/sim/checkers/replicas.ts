@@ -68,9 +68,7 @@ export class ReplicaChecker {
   }
 
   #doubtfulOf(partition: string): Map<number, Doubt> {
-    let found = this.#doubtful.get(partition)
-    if (found === undefined) this.#doubtful.set(partition, (found = new Map()))
-    return found
+    return this.#doubtful.getOrInsertComputed(partition, () => new Map())
   }
 
   #brokerEpoch(nodeId: number): number {

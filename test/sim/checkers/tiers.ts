@@ -152,9 +152,6 @@ export class TierChecker {
     const { objects } = this.#bucket
     if (!keys.every(key => objects.has(key))) return []
     const { bytes } = objects.get(keys[0]!)!
-    let found = this.#batches.get(bytes)
-    if (found === undefined)
-      this.#batches.set(bytes, (found = [...batchPositions(bytes)].map(at => batchAt(bytes, at, 0))))
-    return found
+    return this.#batches.getOrInsertComputed(bytes, () => [...batchPositions(bytes)].map(at => batchAt(bytes, at, 0)))
   }
 }

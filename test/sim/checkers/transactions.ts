@@ -118,8 +118,7 @@ export class TransactionHistory {
   }
 
   #read({ partition, from, to, records }: TransactionEvent & { e: 'stable' }): void {
-    let seen = this.#seen.get(partition)
-    if (seen === undefined) this.#seen.set(partition, (seen = new Map()))
+    const seen = this.#seen.getOrInsertComputed(partition, () => new Map())
     for (const [offset, value] of records) {
       const outcome = this.#transactions.get(transactionOf(value))?.outcome
       if (outcome !== 'committing' && outcome !== 'committed') {
@@ -170,11 +169,8 @@ export class TransactionHistory {
     for (const [partition, values] of outputs) {
       for (const value of values.values()) {
         const name = transactionOf(value)
-        let partitions = returned.get(name)
-        if (partitions === undefined) returned.set(name, (partitions = new Map()))
-        const list = partitions.get(partition)
-        if (list === undefined) partitions.set(partition, [value])
-        else list.push(value)
+        const partitions = returned.getOrInsertComputed(name, () => new Map())
+        partitions.getOrInsertComputed(partition, () => []).push(value)
       }
     }
     for (const [name, { outcome, values }] of this.#transactions) {

@@ -122,12 +122,8 @@ test('a scrub finds no damage in these topics, and their backup is restored', as
   const folder = temporaryStore()
   await ok(`backup ${folder}`)
   await ok(`backup verify ${folder} --against`)
-  const restored = await startBroker({ logger, restore: folder })
-  try {
-    assert.deepEqual(await lookUp(topic, -3n, restored.bootstrapServers), greatestIn(times))
-  } finally {
-    await restored.close()
-  }
+  await using restored = await startBroker({ logger, restore: folder })
+  assert.deepEqual(await lookUp(topic, -3n, restored.bootstrapServers), greatestIn(times))
 })
 
 test('a tiered topic uploads such timestamps, and finds the greatest that is not deleted', async () => {

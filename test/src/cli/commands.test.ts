@@ -9,6 +9,7 @@ import { after, type TestContext, test } from 'node:test'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { BUILT_OTTLA } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
+import { atEnd } from '../../support/at-end.js'
 import { answers } from '../../support/spawned-broker.js'
 import { watchProcess } from '../../support/system/watched-process.js'
 import { eventually } from '../../support/wait.js'
@@ -357,17 +358,14 @@ test('a failed write to standard output is reported with exit status 1', {
 }, () => {
   const directory = temporaryDirectory()
   const full = openSync('/dev/full', 'w')
-  try {
-    for (const args of [['random-uuid'], ['format', '--override', `log.dirs=${directory}`]]) {
-      const { status, stderr } = spawnSync(process.execPath, [BUILT_OTTLA, ...args], {
-        stdio: ['ignore', full, 'pipe'],
-        encoding: 'utf8',
-      })
-      assert.equal(status, 1, stderr)
-      assert.match(stderr, /^ottla: cannot write to standard output: .*ENOSPC/)
-    }
-  } finally {
-    closeSync(full)
+  using _full = atEnd(() => closeSync(full))
+  for (const args of [['random-uuid'], ['format', '--override', `log.dirs=${directory}`]]) {
+    const { status, stderr } = spawnSync(process.execPath, [BUILT_OTTLA, ...args], {
+      stdio: ['ignore', full, 'pipe'],
+      encoding: 'utf8',
+    })
+    assert.equal(status, 1, stderr)
+    assert.match(stderr, /^ottla: cannot write to standard output: .*ENOSPC/)
   }
 })
 

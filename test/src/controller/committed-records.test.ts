@@ -14,6 +14,7 @@ import { alterPartitionReassignments } from '#src/controller/partitions/reassign
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { NO_LEADER, type PartitionImage, ResourceType, type TopicImage } from '#src/metadata/image.js'
 import { changedPartition, partitionOfRecord } from '#src/metadata/state/partition-state.js'
+import { tolerating } from '../../support/outcomes.js'
 import { SeededRandom } from '../../support/random.js'
 import { TestController } from './support.js'
 
@@ -173,8 +174,7 @@ function keyOf(topic: TopicImage, partitionId: number): PartitionKey {
 
 /** Updates the model after a change of a partition. */
 function follow(world: World, key: PartitionKey, before: PartitionImage | undefined, after: PartitionImage): void {
-  const held = world.holders.get(key) ?? new Set(after.isr)
-  world.holders.set(key, held)
+  const held = world.holders.getOrInsertComputed(key, () => new Set(after.isr))
   checkLeader(world, key, before, after, held)
   checkSets(after)
   if (before !== undefined && before !== after) checkStep(before, after)
@@ -285,11 +285,7 @@ function runAct(world: World, act: Act): void {
   const { controller, partitions } = world
   const from = controller.log.length
   world.isProposal = act === proposeIsr
-  try {
-    act(world)
-  } catch (error) {
-    if (!(error instanceof ApiError)) throw error
-  }
+  tolerating(ApiError, () => act(world))
   for (const { type, value } of controller.log.slice(from)) {
     if (type !== 'PartitionRecord' && type !== 'PartitionChangeRecord') continue
     const key = `${value.topicId}:${value.partitionId}`

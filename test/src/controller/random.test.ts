@@ -18,6 +18,7 @@ import { DirectoryId } from '#src/metadata/directory-id.js'
 import { NO_LEADER, type PartitionImage } from '#src/metadata/image.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
+import { tolerating } from '../../support/outcomes.js'
 import { SeededRandom } from '../../support/random.js'
 import { directoryOf, TestController, throughTheLog } from './support.js'
 
@@ -201,11 +202,7 @@ function runFrom(seed: number, elr: number, metadataVersion: number): void {
     for (let step = 0; step < 600; step++) {
       const before = new Map([...controller.image.topics.all()].map(({ id, partitions }) => [id, partitions]))
       const snapshot = JSON.stringify([...before])
-      try {
-        random.pick(operations)(controller, random)
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error
-      }
+      tolerating(ApiError, () => random.pick(operations)(controller, random))
       assert.equal(JSON.stringify([...before]), snapshot, 'what was handed out does not change')
       checkAll(controller, before, elr === 1)
       if (step % 50 === 0) checkCopies(controller)

@@ -17,6 +17,7 @@ import { plainClient } from '#src/security/sasl/plain.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
 import { peerFor } from '../../support/cluster-client.js'
 import { nodeLogin, scramLogin, startSaslNodes } from '../../support/network/sasl-nodes.js'
+import { succeeds } from '../../support/outcomes.js'
 import { waitFor } from '../../support/wait.js'
 import { PLAIN_MODULE, removalRecord, SHA_256, userRecord } from '../security/sasl/support.js'
 
@@ -29,10 +30,7 @@ function connect(t: TestContext, address: string, mechanism: ClientMechanism): P
 }
 
 function isOpen(peer: Peer): Promise<boolean> {
-  return peer.send(ApiVersions, 0, {} as never).then(
-    () => true,
-    () => false,
-  )
+  return succeeds(peer.send(ApiVersions, 0, {} as never))
 }
 
 /** Starts one node on which alice has the password "secret" for PLAIN and both SCRAM mechanisms. */

@@ -4,6 +4,7 @@ import { rebuildDerived } from '#storage/integrity/derived.js'
 import { LogRepair } from '#storage/integrity/log-repair.js'
 import { SegmentRewrite } from '#storage/integrity/rewrite.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import { succeeds } from '../../support/outcomes.js'
 import { checkLog } from '../check.js'
 import { basesOf, fileOf, folder } from '../log/support.js'
 import { names, startMs, values } from '../support.js'
@@ -94,10 +95,7 @@ test('after a power failure at any step, the segment is either repaired or still
       await rebuildDerived(log, log.state.segments[1]!),
       await log.sync(),
     ]
-    isDone = await repair().then(
-      () => true,
-      () => false,
-    )
+    isDone = await succeeds(repair())
     for (let seed = 0; seed < 3; seed++) {
       const after = open(disk.crashed(seed)).log
       const known = damageOf(after)
@@ -141,10 +139,7 @@ test('a cut segment of a log with gaps does not pass for complete after a crash 
     new LogRepair(log).noteGap(12)
     await examineAll(log)
     disk.failAt(step, 'crash')
-    isDone = await replace(log, [1, 2], [4, 5, 6, 7]).then(
-      () => true,
-      () => false,
-    )
+    isDone = await succeeds(replace(log, [1, 2], [4, 5, 6, 7]))
     const after = open(disk.crashed(0)).log
     if (!(await examineAll(after)).includes('batches 5-8')) assert.deepEqual(values(after), ALL, `step ${step}`)
   }

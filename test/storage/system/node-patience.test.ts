@@ -5,6 +5,7 @@ import { type TestContext, test } from 'node:test'
 import type { Disk } from '#storage/disk.js'
 import { nodeDisk } from '#storage/system/node-disk.js'
 import { watchFileCalls } from '#storage/system/node-patience.js'
+import { closing } from '../../harness/checks.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
 
 const skip = process.platform === 'win32' && 'Windows has its own rules'
@@ -78,12 +79,8 @@ const NEVER_REPEATED: readonly [call: string, Use][] = [
 ]
 
 async function using(disk: Disk, path: string, use: (file: ReturnType<Disk['open']>) => unknown): Promise<void> {
-  const file = disk.open(path)
-  try {
-    await use(file)
-  } finally {
-    file.close()
-  }
+  using file = closing(disk.open(path))
+  await use(file)
 }
 
 const warnings: string[] = []

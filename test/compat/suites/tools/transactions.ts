@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { check, type SuiteContext } from '../../../harness/checks.js'
+import { check, closing, type SuiteContext } from '../../../harness/checks.js'
 import { produceBatch } from '../../../support/clients/partition-requests.js'
 import { connectTo } from '../../../support/cluster-client.js'
 import { eventually } from '../../../support/wait.js'
@@ -45,29 +45,25 @@ async function leaveOpen(
   value: string,
   produceVersion: number,
 ): Promise<number> {
-  const peer = await connectTo(context.bootstrap.split(',')[0]!, { clientId: 'open' })
-  try {
-    const producer = await eventually(async () => {
-      const response = await peer.send(InitProducerId, 4, { transactionalId, transactionTimeoutMs: 600_000 })
-      assert.equal(response.errorCode, 0)
-      return response
-    })
-    const { producerId, producerEpoch } = producer
-    const records = buildBatch({
-      records: [{ timestamp: Date.now(), key: null, value: Buffer.from(value) }],
-      producerId,
-      producerEpoch,
-      baseSequence: 0,
-      isTransactional: true,
-    })
-    await eventually(async () => {
-      const choices = { version: produceVersion, transactionalId, timeoutMs: 10_000 }
-      assert.equal((await produceBatch(peer, [topic, 0], records, choices)).errorCode, 0)
-    })
-    return producerId
-  } finally {
-    peer.close()
-  }
+  using peer = closing(await connectTo(context.bootstrap.split(',')[0]!, { clientId: 'open' }))
+  const producer = await eventually(async () => {
+    const response = await peer.send(InitProducerId, 4, { transactionalId, transactionTimeoutMs: 600_000 })
+    assert.equal(response.errorCode, 0)
+    return response
+  })
+  const { producerId, producerEpoch } = producer
+  const records = buildBatch({
+    records: [{ timestamp: Date.now(), key: null, value: Buffer.from(value) }],
+    producerId,
+    producerEpoch,
+    baseSequence: 0,
+    isTransactional: true,
+  })
+  await eventually(async () => {
+    const choices = { version: produceVersion, transactionalId, timeoutMs: 10_000 }
+    assert.equal((await produceBatch(peer, [topic, 0], records, choices)).errorCode, 0)
+  })
+  return producerId
 }
 
 async function open(context: SuiteContext, tools: Tools): Promise<void> {

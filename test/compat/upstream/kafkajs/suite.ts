@@ -2,6 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { delimiter, join, relative } from 'node:path'
 import { describeEnd, run } from '../../../harness/process.js'
+import { atEnd } from '../../../support/at-end.js'
 import { compatDirectory, oracleScript } from '../../broker.js'
 import { requireJava } from '../../cache.js'
 import { saslOptions, unsignedTokensOption } from '../../jaas.js'
@@ -80,31 +81,28 @@ async function runTests(directory: string, context: UpstreamContext, isOauth: bo
   }
   const scratch = mkdtempSync(join(tmpdir(), 'ottla-kafkajs-'))
   const results = join(scratch, 'results.json')
-  try {
-    writeDocker(scratch, context.bootstrap)
-    const args = ['--ci', '--no-watchman', '--forceExit', '--reporters', 'default', '--json', '--outputFile', results]
-    args.push('--maxWorkers', String(context.jobs))
-    args.push('--setupFiles', join(compatDirectory, 'upstream', 'ports.cjs'))
-    const names = context.leftOut.map(name => name.slice(name.indexOf(': ') + 2))
-    if (names.length > 0) args.push('--testNamePattern', `^(?!(?:${names.map(quoted).join('|')})$)`)
-    const finished = await run(join('node_modules', '.bin', 'jest'), [...args, '--runTestsByPath', ...context.units], {
-      cwd: directory,
-      env: {
-        COMPAT_PORTS: JSON.stringify(ports),
-        OAUTHBEARER_ENABLED: isOauth ? '1' : '0',
-        KAFKA_VERSION: '4.4',
-        NODE_ENV: 'test',
-        KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',
-        KAFKAJS_NO_PARTITIONER_WARNING: '1',
-        PATH: `${scratch}${delimiter}${process.env.PATH ?? ''}`,
-      },
-      timeoutMs: runMsMax,
-    })
-    if (!existsSync(results)) throw new Error(describeEnd(finished))
-    reportResults(directory, readFileSync(results, 'utf8'), context)
-  } finally {
-    rmSync(scratch, { recursive: true, force: true })
-  }
+  using _scratch = atEnd(() => rmSync(scratch, { recursive: true, force: true }))
+  writeDocker(scratch, context.bootstrap)
+  const args = ['--ci', '--no-watchman', '--forceExit', '--reporters', 'default', '--json', '--outputFile', results]
+  args.push('--maxWorkers', String(context.jobs))
+  args.push('--setupFiles', join(compatDirectory, 'upstream', 'ports.cjs'))
+  const names = context.leftOut.map(name => name.slice(name.indexOf(': ') + 2))
+  if (names.length > 0) args.push('--testNamePattern', `^(?!(?:${names.map(quoted).join('|')})$)`)
+  const finished = await run(join('node_modules', '.bin', 'jest'), [...args, '--runTestsByPath', ...context.units], {
+    cwd: directory,
+    env: {
+      COMPAT_PORTS: JSON.stringify(ports),
+      OAUTHBEARER_ENABLED: isOauth ? '1' : '0',
+      KAFKA_VERSION: '4.4',
+      NODE_ENV: 'test',
+      KAFKAJS_DEBUG_PROTOCOL_BUFFERS: '1',
+      KAFKAJS_NO_PARTITIONER_WARNING: '1',
+      PATH: `${scratch}${delimiter}${process.env.PATH ?? ''}`,
+    },
+    timeoutMs: runMsMax,
+  })
+  if (!existsSync(results)) throw new Error(describeEnd(finished))
+  reportResults(directory, readFileSync(results, 'utf8'), context)
 }
 
 function quoted(text: string): string {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { startBroker } from '#src/index.js'
 import { inParallel } from '../../../harness/checks.js'
 import { describeEnd, run } from '../../../harness/process.js'
+import { atEnd } from '../../../support/at-end.js'
 import { compatDirectory } from '../../broker.js'
 import { saslOptions, unsignedTokensOption } from '../../jaas.js'
 import { AUTHORIZER } from '../../node-group.js'
@@ -65,13 +66,10 @@ async function install(directory: string | undefined): Promise<InstalledSuite | 
     const own = process.env.COMPAT_REGISTRY === undefined ? await startBroker({ registry: true }) : undefined
     const registry = process.env.COMPAT_REGISTRY ?? new URL(own!.registryUrl!).host
     const runOne = (file: string) => runFile(node, directory, file, registry, context)
-    try {
-      const together = context.units.filter(file => file !== RUNS_ALONE)
-      await inParallel(together, context.jobs, runOne)
-      if (context.units.includes(RUNS_ALONE)) await runOne(RUNS_ALONE)
-    } finally {
-      await own?.close()
-    }
+    await using _own = atEnd(() => own?.close())
+    const together = context.units.filter(file => file !== RUNS_ALONE)
+    await inParallel(together, context.jobs, runOne)
+    if (context.units.includes(RUNS_ALONE)) await runOne(RUNS_ALONE)
   }
   return { version, units, run: runFiles }
 }

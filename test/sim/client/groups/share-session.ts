@@ -130,8 +130,7 @@ export class ShareSession {
     const history = world.history.partition(QUEUE_TOPIC, partitionIndex)
     const read = recordsIn(records ?? Buffer.alloc(0), 0, history.name).records
     const values = new Map(read.map(({ offset, value }) => [offset, value]))
-    const held = this.#held.get(partitionIndex) ?? new Set()
-    this.#held.set(partitionIndex, held)
+    const held = this.#held.getOrInsertComputed(partitionIndex, () => new Set())
     for (const { firstOffset, lastOffset, deliveryCount } of acquiredRecords) {
       for (let offset = firstOffset; offset <= lastOffset; offset++) {
         held.add(offset)

@@ -14,6 +14,7 @@ import { Peer } from '#src/peers/peer.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
+import { succeeds } from '../../../support/outcomes.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
 import { converse, mapOf, type Options, PLAIN_MODULE } from '../../security/sasl/support.js'
@@ -73,11 +74,7 @@ async function saslNode(t: TestContext) {
       broker = createBroker(loaded.config, ports)
       await broker.start()
     },
-    logsIn: (user: string, password: string, listener = 0) =>
-      connect(user, password, listener).then(
-        () => true,
-        () => false,
-      ),
+    logsIn: (user: string, password: string, listener = 0) => succeeds(connect(user, password, listener)),
     /** Resolves with the error message, or with null. */
     alter: async (set: Options, { listener = 0, resourceName = '1', validateOnly = false, isLegacy = false } = {}) => {
       const configs = Object.entries(set).map(([name, value]) => ({ name, value, configOperation: 0 }))

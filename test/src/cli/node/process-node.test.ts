@@ -9,6 +9,7 @@ import { silentLogger } from '#src/runtime/logger.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import type { Clock, Timer } from '#src/runtime/ports.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
+import { atEnd } from '../../../support/at-end.js'
 
 const ports = { ...embeddedPorts(true), logger: silentLogger }
 const controlled = { http: '0', controls: true }
@@ -49,14 +50,11 @@ test('a reset leaves no timer of the previous node', async t => {
     return { cancel: () => timers.delete(timer) && timer.cancel() }
   }
   const node = await openNode(configOf(t, controlled), { ...ports, clock: { ...ports.clock, at } }, {})
-  try {
-    await node.start()
-    const before = [...timers]
-    assert.match(await post(node, 'reset'), /^200/)
-    assert.equal(before.filter(timer => timers.has(timer)).length, 0)
-  } finally {
-    await node.stop()
-  }
+  await using _node = atEnd(() => node.stop())
+  await node.start()
+  const before = [...timers]
+  assert.match(await post(node, 'reset'), /^200/)
+  assert.equal(before.filter(timer => timers.has(timer)).length, 0)
 })
 
 test('a node refuses to reset or skip time without the rest of its cluster', async t => {
@@ -69,13 +67,10 @@ test('a node refuses to reset or skip time without the rest of its cluster', asy
   }
   const config = configOf(t, { ...controlled, override })
   const node = await openNode(config, ports, { clock: 'virtual' })
-  try {
-    formatNewNode(config, cluster.clusterId)
-    await node.start()
-    assert.match(await post(node, 'reset'), /^409 .*node 1 of this cluster runs in another process/)
-    assert.match(await post(node, 'clock/advance', '{"duration":1}'), /^409 .*another process/)
-    await assert.rejects(cluster.reset(), /node 2 of this cluster runs in another process/)
-  } finally {
-    await node.stop()
-  }
+  await using _node = atEnd(() => node.stop())
+  formatNewNode(config, cluster.clusterId)
+  await node.start()
+  assert.match(await post(node, 'reset'), /^409 .*node 1 of this cluster runs in another process/)
+  assert.match(await post(node, 'clock/advance', '{"duration":1}'), /^409 .*another process/)
+  await assert.rejects(cluster.reset(), /node 2 of this cluster runs in another process/)
 })

@@ -212,8 +212,7 @@ class World {
       // Of a generation that is forgotten, nothing will come.
       const tokens = this.#generations.get(`${groupId}/${generationId}`)?.tokens ?? new Map<string, string>()
       for (const member of client.members) {
-        const token = tokens.get(member) ?? `${groupId}/${generationId}/${member}`
-        tokens.set(member, token)
+        const token = tokens.getOrInsertComputed(member, () => `${groupId}/${generationId}/${member}`)
         assignments.set(member, Buffer.from(token))
       }
     }
@@ -308,8 +307,10 @@ class World {
       return
     }
     const id = `${client.groupId}/${response.generationId}`
-    const generation = this.#generations.get(id) ?? { protocol: response.protocolName!, tokens: new Map() }
-    this.#generations.set(id, generation)
+    const generation = this.#generations.getOrInsertComputed(id, () => ({
+      protocol: response.protocolName!,
+      tokens: new Map(),
+    }))
     assert.equal(response.protocolName, generation.protocol, `one protocol in ${id}`)
     const isLeader = response.leader === response.memberId
     if (isLeader) assert(response.members.some(({ memberId }) => memberId === response.memberId))

@@ -8,6 +8,7 @@ import { FollowerFetchState } from '#src/replication/follower/follower-replica.j
 import type { FollowedPartitionId } from '#src/replication/follower/follower-session.js'
 import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from '#src/replication/follower/follower-wire.js'
 import { TopicIndex } from '#src/replication/partition/topic-index.js'
+import { tolerating } from '../../../support/outcomes.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const VERSIONS = [13, 14, 15, 16, 17, 18]
@@ -181,10 +182,6 @@ test('a response with random bytes is decoded or raises ProtocolError', () => {
     const answer = randomAnswer(random, [random.uuid()])
     const frame = Buffer.concat(encodeResponse(Fetch, 17, 1, answer)).subarray(4)
     for (let i = 1 + random.below(4); i > 0; i--) frame[random.below(frame.length)] = random.below(256)
-    try {
-      decodeFollowerFetch(frame, 0, frame.length, topics)
-    } catch (error) {
-      assert(error instanceof ProtocolError, String(error))
-    }
+    tolerating(ProtocolError, () => decodeFollowerFetch(frame, 0, frame.length, topics))
   }
 })

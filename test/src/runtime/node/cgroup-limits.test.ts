@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readCgroupCpuLimit, readCgroupMemoryLimit } from '#src/runtime/node/cgroup-limits.js'
+import { atEnd } from '../../../support/at-end.js'
 import { writeInto } from '../../../support/system/scratch-folder.js'
 
 const v1 = (top: string) => `40 36 0:36 ${top} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory`
@@ -19,14 +20,11 @@ function readLimit(
 ): number {
   const root = mkdtempSync(join(tmpdir(), 'ottla-cgroups-'))
   const write = (path: string, content: string | number) => writeInto(root, path, `${content}\n`)
-  try {
-    write('proc/self/cgroup', cgroup)
-    write('proc/self/mountinfo', mountinfo)
-    for (const [path, content] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, content)
-    return read(root)
-  } finally {
-    rmSync(root, { recursive: true })
-  }
+  using _root = atEnd(() => rmSync(root, { recursive: true }))
+  write('proc/self/cgroup', cgroup)
+  write('proc/self/mountinfo', mountinfo)
+  for (const [path, content] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, content)
+  return read(root)
 }
 
 test('the lowest memory.max or memory.high of a service and its slices counts', () => {

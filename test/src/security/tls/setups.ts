@@ -10,6 +10,7 @@ import type { Connection } from '#src/runtime/ports.js'
 import { clientTlsSettings } from '#src/security/tls/client-settings.js'
 import { type NodeTls, openNodeTls } from '#src/security/tls/node-tls.js'
 import { createSecureServer } from '#src/services/http/secure-server.js'
+import { closing } from '../../../harness/checks.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { Recorder } from '../../runtime/node/recorder.js'
 
@@ -98,14 +99,10 @@ async function asClient({ options, host }: TlsSetup, port: number, protocol: str
 }
 
 async function asServer({ options }: TlsSetup, port: number, protocol: string): Promise<string> {
-  const node = await openListener(options)
-  try {
-    if (protocol === 'https') return node.principalOf('SSL', await firstRequest(node, port)).name
-    const plain = await createNodeNetwork().connect({ host: LOOPBACK, port, timeoutMs: WAIT_MS })
-    return node.principalOf('SSL', await firstData(node.server('SSL').accept(plain))).name
-  } finally {
-    node.close()
-  }
+  using node = closing(await openListener(options))
+  if (protocol === 'https') return node.principalOf('SSL', await firstRequest(node, port)).name
+  const plain = await createNodeNetwork().connect({ host: LOOPBACK, port, timeoutMs: WAIT_MS })
+  return node.principalOf('SSL', await firstData(node.server('SSL').accept(plain))).name
 }
 
 async function openListener(options: TlsSetup['options']): Promise<NodeTls> {

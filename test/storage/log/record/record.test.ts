@@ -5,6 +5,7 @@ import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
+import { succeeds } from '../../../support/outcomes.js'
 import {
   BATCH_BYTES,
   batchAt,
@@ -58,10 +59,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
     for (let step = 1, isDone = false; !isDone; step++) {
       const { log, disk } = await filled()
       disk.failAt(step, 'crash')
-      isDone = await (async () => [await change(log), await log.sync()])().then(
-        () => true,
-        () => false,
-      )
+      isDone = await succeeds((async () => [await change(log), await log.sync()])())
       for (let seed = 0; seed < 3; seed++) {
         const after = open(disk.crashed(seed))
         assert.equal(after.log.state.integrity.isStartDoubted, false)

@@ -7,6 +7,7 @@ import { createInterface } from 'node:readline'
 import { after, test } from 'node:test'
 import { startBroker } from '#src/index.js'
 import { openStore } from '#src/object-store/open-store.js'
+import { closing } from '../../../../harness/checks.js'
 import { freePort } from '../../../../harness/ports.js'
 import { HEARTBEAT_TYPES, heartbeatMember } from '../../../../support/heartbeat-member.js'
 import { securedOptions } from '../../../../support/secured-options.js'
@@ -35,12 +36,8 @@ const { ok, fails, json } = commandsFor(kafka)
 const alone = commandsFor(null, { OTTLA_PROFILE: 'unknown' })
 
 async function saved(folder: string) {
-  const store = await openStore(folder)
-  try {
-    return { ...(await newestManifest(store)), records: await savedRecords(store) }
-  } finally {
-    store.close()
-  }
+  using store = closing(await openStore(folder))
+  return { ...(await newestManifest(store)), records: await savedRecords(store) }
 }
 
 test('a backup has topics with their options and groups of all types, and tells the cluster', async () => {

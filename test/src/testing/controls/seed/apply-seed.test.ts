@@ -10,6 +10,7 @@ import { startBroker } from '#src/index.js'
 import { applySeed, type SeedTimeouts } from '#src/testing/controls/seed/apply-seed.js'
 import { parseSeedFile } from '#src/testing/controls/seed/seed-file.js'
 import { askAddress } from '../../../../support/cluster-client.js'
+import { succeeds } from '../../../../support/outcomes.js'
 import { SeededRandom, testSeed } from '../../../../support/random.js'
 import { startBrokerFor } from '../../../../support/system/started-nodes.js'
 import { until } from '../../../../support/wait.js'
@@ -88,10 +89,7 @@ test('a seed is completed after a crash before any of its requests to the contro
       if (left-- === 0) node.abandon()
       return callController(api, request)
     }
-    isDone = await apply([node], seed).then(
-      () => true,
-      () => false,
-    )
+    isDone = await succeeds(apply([node], seed))
     if (!isDone) await kafka.start(1)
     kafka.nodes[0]!.callController = isDone ? callController : kafka.nodes[0]!.callController
     await apply(kafka.nodes, seed)

@@ -8,6 +8,7 @@ import { openLogDirectory } from '#storage/directory/log-directory.js'
 import { defaultLogConfig } from '#storage/log/log-config.js'
 import { markRestoring, readMetaProperties } from '#storage/meta-properties.js'
 import { SimDisk } from '../../../../support/disks/sim-disk.js'
+import { succeeds } from '../../../../support/outcomes.js'
 import { MemoryStore } from '../../../../support/stores/memory-store.js'
 import { nodeWith, prepared } from './restoring.js'
 import { data, saveBackup, THEN } from './saved.js'
@@ -75,10 +76,7 @@ for (const [name, { paths, options }] of Object.entries(SETUPS)) {
       for (let at = 1; at <= counting.ioCount; at++) {
         const failing = new SimDisk()
         failing.failAt(at, fault)
-        const hasSucceeded = await restore(failing, options).then(
-          () => true,
-          () => false,
-        )
+        const hasSucceeded = await succeeds(restore(failing, options))
         const what = `${fault} at ${at}: ${counting.trace[at - 1]}`
         const disk = fault === 'crash' || hasSucceeded ? failing.crashed(at) : failing.killed()
         const state = stateOf(disk, paths)
