@@ -105,13 +105,10 @@ export class SimNetwork {
 
   way(from: string, to: string): Way {
     const key = `${from}>${to}`
-    let way = this.#ways.get(key)
-    if (way === undefined) {
+    return this.#ways.getOrInsertComputed(key, () => {
       const baseMs = from === to ? 0.02 : 0.1 + this.random.next() * 0.9
-      way = { from, baseMs, jitterMs: from === to ? 0.02 : 0.5, isCut: false, lossOneIn: Infinity }
-      this.#ways.set(key, way)
-    }
-    return way
+      return { from, baseMs, jitterMs: from === to ? 0.02 : 0.5, isCut: false, lossOneIn: Infinity }
+    })
   }
 
   /** The delay of one packet. */

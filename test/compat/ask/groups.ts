@@ -8,7 +8,7 @@ const READY = { retry: { pointer: '/errorCode', until: 0 } } as const
 /** A busy Kafka accepts heartbeats until it has loaded the group. Then it responds that the member is unknown. */
 const LOADED = { retry: { pointer: '/errorCode', until: 25 } } as const
 
-const join = (version: number, group: string, more: object = {}, step: Step = {}) =>
+export const join = (version: number, group: string, more: object = {}, step: Step = {}) =>
   ask(
     'JoinGroup',
     version,

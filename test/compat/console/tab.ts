@@ -199,3 +199,13 @@ export class Tab {
     return this.page.locator('dialog[open], main:not(:has(dialog[open]))').last()
   }
 }
+
+/** Matches any cell of a row. */
+export const ANY = /.*/
+
+/** Waits until the table of messages has exactly these values. */
+export const seeValues = (tab: Tab, values: readonly (string | RegExp)[]) =>
+  tab.seeRows(
+    'Messages',
+    values.map(value => [ANY, ANY, ANY, ANY, value]),
+  )

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { FaultOptions } from '#src/testing/controls/faults/fault-types.js'
 import { runOrThrow } from '../../harness/process.js'
+import { succeeds } from '../../support/outcomes.js'
 import { classpathFlags, compatDirectory } from '../broker.js'
 import { compileJava, kafkaClasspath } from '../java.js'
 import { confluentPython } from '../suites/confluent.js'
@@ -82,10 +83,7 @@ export const faultChecks: Checks = {
         const onTimeout = (): void => {
           if (options.noResponse && fault.hits > 0) fault.remove()
         }
-        const failed = await send(topic, [{ value: 'tea' }], onTimeout).then(
-          () => false,
-          () => true,
-        )
+        const failed = !(await succeeds(send(topic, [{ value: 'tea' }], onTimeout)))
         const tookMs = performance.now() - startedAt
         const values = consumes ? await consume(topic, topic, true) : []
         if (consumes) await kafka.consumed(topic, PATIENT)

@@ -9,17 +9,13 @@ import { RecordCodec } from '#src/serde/record-codec.js'
 import { remoteRegistry } from '#src/serde/registry/remote-registry.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import { record } from '../../src/serde/formats/examples.js'
 import { registryJson } from '../../support/registry/registry-request.js'
 import { compatDirectory } from '../broker.js'
 import { type ClientProgram, runClientProgram } from '../suite.js'
 
 const TOPIC = 'values'
 const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, ...more })
-const record = (name: string, fields: Record<string, unknown>) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([field, type]) => ({ name: field, type })),
-})
 
 const MONEY = record('shop.Money', { amount: logical('bytes', 'decimal', { precision: 30, scale: 2 }) })
 const VALUE = record('shop.Value', {

@@ -204,11 +204,12 @@ class Run {
 
   numbersAreExact(): void {
     const expected = new Map<string, string[]>()
-    for (let order = 0; order < this.#orders; order++) add(expected, `customer-${order % CUSTOMERS}`, `order-${order}`)
+    for (let order = 0; order < this.#orders; order++)
+      expected.getOrInsert(`customer-${order % CUSTOMERS}`, []).push(`order-${order}`)
     const found = new Map<string, string[]>()
     for (const line of this.#numbered.lines) {
       const [customer = '', number, order = ''] = line.split(' ')
-      add(found, customer, order)
+      found.getOrInsert(customer, []).push(order)
       // The numbers of a customer are 1, 2, 3 and so on, in the order of the partition.
       assert.equal(Number(number), found.get(customer)!.length, line)
     }
@@ -252,10 +253,6 @@ class Run {
     if (this.#orders < 0) this.#shop.assertRunning()
     for (const reader of [this.#numbered, this.#perWindow]) reader.assertRunning()
   }
-}
-
-function add(lists: Map<string, string[]>, key: string, value: string): void {
-  lists.getOrInsert(key, []).push(value)
 }
 
 function sorted(lists: ReadonlyMap<string, readonly string[]>): [string, readonly string[]][] {

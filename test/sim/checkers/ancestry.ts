@@ -11,7 +11,7 @@ export class Ancestry {
 
   /** Only the first call for a batch counts. */
   add(found: LoggedBatch, findPrevious: () => LoggedBatch | undefined): void {
-    const key = keyOf(found)
+    const key = identify(found)
     if (this.#previous.has(key)) return
     this.#previous.set(key, findPrevious())
     const end = found.lastOffset + 1
@@ -24,7 +24,7 @@ export class Ancestry {
   }
 
   previous(found: LoggedBatch): LoggedBatch | undefined {
-    return this.#previous.get(keyOf(found))
+    return this.#previous.get(identify(found))
   }
 
   /** The history that ends with this batch, in order. */
@@ -35,6 +35,6 @@ export class Ancestry {
   }
 }
 
-function keyOf({ baseOffset, leaderEpoch }: LoggedBatch): string {
+export function identify({ baseOffset, leaderEpoch }: LoggedBatch): string {
   return `${baseOffset} ${leaderEpoch}`
 }

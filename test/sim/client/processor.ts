@@ -259,9 +259,7 @@ class ProcessorClient {
       positions.set(partition, next)
       for (const { value } of records) {
         const output = random.below(outputPartitions)
-        const values = outputs.get(output) ?? []
-        values.push(outputValue(transaction, count++, value))
-        outputs.set(output, values)
+        outputs.getOrInsert(output, []).push(outputValue(transaction, count++, value))
       }
     }
     const named = <T>(topic: string, map: ReadonlyMap<number, T>) => {

@@ -5,6 +5,7 @@ import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { parentOf } from '#storage/durable-directory.js'
 import { offsetOfName, partitionMetadataName } from '#storage/file-names.js'
 import { integrityName } from '#storage/log/record/record-format.js'
+import { identify } from '../checkers/ancestry.js'
 import { Violation } from '../checkers/history.js'
 import { type LogFile, type LoggedBatch, type NodeLog, splitPartition } from '../checkers/logs.js'
 import { METADATA_PARTITION } from '../checkers/metadata.js'
@@ -531,8 +532,4 @@ export function partitionOf(path: string): string {
 /** Returns the leader epoch that a file has in the place of a batch, or the batch's own if the file is too short. */
 function epochIn(content: Buffer, { end, size, leaderEpoch }: LoggedBatch): number {
   return end <= content.length ? partitionLeaderEpoch(content, end - size) : leaderEpoch
-}
-
-function identify({ baseOffset, leaderEpoch }: LoggedBatch): string {
-  return `${baseOffset} ${leaderEpoch}`
 }

@@ -4,6 +4,7 @@ import { ElectLeaders } from '#protocol/messages/elect-leaders.js'
 import type { SeededRandom } from '../../support/random.js'
 import { leaderOrIsrChanges } from '../checkers/demotions.js'
 import { Violation } from '../checkers/history.js'
+import { AcceptedRecords } from '../client/accepted-records.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import { createTopic } from '../client/create-topic.js'
 import { READ_UNCOMMITTED, readAll } from '../client/reader.js'
@@ -12,10 +13,11 @@ import { startNodes } from '../life-cycle.js'
 import { asFailedAttempt } from '../sick/progress.js'
 import type { World } from '../world.js'
 import { WIDE_TOPIC } from './plan.js'
-import { MovesWriter } from './writer.js'
 
 const ROUNDS = 8
 const SETTLE_MS = 60_000
+/** The pause between two records. It is short while a leader moves, so that the followers always lack some. */
+const INTERVAL_MS = { moving: 15, calm: 300 }
 /** The longest time for which a round freezes a node. A hand-over waits for longer than that. */
 const FREEZE_MS_MAX = 1200
 /** The longest pause of a writer: a frozen node, the election of a controller, and the client's own retries. */
@@ -50,7 +52,12 @@ export class MovesRun {
     const writers = world.plan.topics.flatMap(({ name, partitions }) =>
       Array.from({ length: partitions }, (_, index) => {
         const acks = [1, 0, -1][index]!
-        return new MovesWriter(world, world.history.partition(name, index), acks, () => this.#isMoving)
+        return new AcceptedRecords(world, world.history.partition(name, index), {
+          rule: 'no planned move drops a record',
+          acks,
+          intervalMs: () => (this.#isMoving ? INTERVAL_MS.moving : INTERVAL_MS.calm),
+          acceptedOnce: 'confirmed',
+        })
       }),
     )
     world.onCommitted = delta => {
@@ -159,7 +166,7 @@ export class MovesRun {
     }
   }
 
-  async #check(writer: MovesWriter): Promise<void> {
+  async #check(writer: AcceptedRecords): Promise<void> {
     const client = this.#director
     const { history, longestPauseMs } = writer
     const { topic, partition, name } = history

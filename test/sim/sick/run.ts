@@ -4,6 +4,7 @@ import { leaderOrIsrChanges } from '../checkers/demotions.js'
 import { Violation } from '../checkers/history.js'
 import { findOtherImage } from '../checkers/images.js'
 import { findOpenTransaction } from '../checkers/open-transactions.js'
+import { AcceptedRecords } from '../client/accepted-records.js'
 import type { ClusterClient } from '../client/cluster-client.js'
 import { createTopic } from '../client/create-topic.js'
 import { READ_COMMITTED, READ_UNCOMMITTED, readAll } from '../client/reader.js'
@@ -11,7 +12,6 @@ import { until } from '../client/until.js'
 import { startNodes } from '../life-cycle.js'
 import type { SimNode } from '../node.js'
 import type { World } from '../world.js'
-import { AcceptedRecords } from './accepted-records.js'
 import { CONDITIONS, type Condition, heal, type Scene } from './conditions.js'
 import { LOOSE_TOPIC, PROBE_TOPIC, SHORT_MS, type SickPlan, TIGHT_TOPIC } from './plan.js'
 import { type Attempt, administrator, committer, consumer, probeClient, transactor, writer } from './probes.js'
@@ -77,7 +77,13 @@ export class SickRun {
     const writers = this.#startProbes(progress, scene, suspects, hitsController)
     for (let index = 0; index < this.#plan.nodes; index++) {
       const history = world.history.partition(LOOSE_TOPIC, index)
-      this.#accepted.set(history.name, new AcceptedRecords(world, history, scene.random.pick([0, 1, 1])))
+      const records = new AcceptedRecords(world, history, {
+        rule: 'leadership is given, not taken',
+        acks: scene.random.pick([0, 1, 1]),
+        intervalMs: () => 500,
+        acceptedOnce: 'sent',
+      })
+      this.#accepted.set(history.name, records)
     }
     await this.#settle(() => (progress.isWarm ? this.#findDegraded() : 'not all clients work'))
     await clock.sleep(1000 + scene.random.below(2000))

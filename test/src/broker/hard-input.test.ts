@@ -13,6 +13,7 @@ import { controllerHandlers } from '#src/handlers/controller.js'
 import { startBroker } from '#src/index.js'
 import { versionMaxOf } from '#src/request/api-table.js'
 import { askAddress } from '../../support/cluster-client.js'
+import { assertNoErrors } from '../../support/logged-errors.js'
 import {
   batchWithTimes,
   greatestOf,
@@ -40,12 +41,7 @@ const options = {
 const kafka = await startBroker({ logger, options })
 const { ok } = commandsFor(kafka)
 after(() => kafka.close())
-afterEach(() =>
-  assert.deepEqual(
-    logger.lines.splice(0).filter(({ level }) => level === 'error'),
-    [],
-  ),
-)
+afterEach(() => assertNoErrors(logger.lines.splice(0)))
 
 // biome-ignore lint/suspicious/noExplicitAny: the types of the messages have numbers instead of bigints
 function ask(name: string, version: number, request: object, address = kafka.bootstrapServers): Promise<any> {

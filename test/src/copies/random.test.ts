@@ -4,6 +4,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { WriteCopies } from '#protocol/ottla/write-copies.js'
 import { batchPositions, hasValidCrc, stampCrc } from '#protocol/records/batch.js'
 import { inTransaction, listBatches, sourceBatch, sourceBatches, sourceMarker } from '../../support/copied-batches.js'
+import { assertNoErrors } from '../../support/logged-errors.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { answerOf, copyRequest, FAR, readLog, startCopy, WRITER } from './support.js'
 
@@ -90,8 +91,5 @@ test(`damaged requests and batches never hurt the broker or its log (seed ${seed
   const bytes = readLog(log)
   assert.ok(log.size > 0 && [...batchPositions(bytes)].every(at => hasValidCrc(bytes, at)))
   assert.deepEqual([log.failure, broker.budget.left], [null, left])
-  assert.deepEqual(
-    cluster.logger.lines.filter(({ level }) => level === 'error'),
-    [],
-  )
+  assertNoErrors(cluster.logger.lines)
 })

@@ -34,19 +34,7 @@ export async function call<Q extends Fields, R extends Fields, Services>(
   const asked = new Writer()
   requestCodec(api, apiVersion).write(asked, request as never)
   const received = requestCodec(api, apiVersion).read(new Reader(asked.toBuffer()))
-  const context: RequestContext = {
-    apiVersion,
-    correlationId: 1,
-    clientId: 'test',
-    listenerName,
-    listenerKind,
-    clientAddress: '127.0.0.1',
-    session: anonymousSession('127.0.0.1'),
-    ...(connection === undefined ? {} : { connection }),
-    isForwarded: false,
-    connectionId: 1,
-    onClose: () => () => {},
-  }
+  const context = requestContext({ apiVersion, listenerName, listenerKind, ...(connection && { connection }) })
   const response = await handler.handle(services, received, context)
   const sent = new Writer()
   responseCodec(api, apiVersion).write(sent, response)
@@ -84,5 +72,21 @@ export class TestCluster implements ControllerRequests, PublishedMetadata {
   createTopic(name: string, numPartitions = 1, configs: Readonly<Record<string, string>> = {}): string {
     this.controller.createTopics(newTopic(name, numPartitions, 1, configs))
     return this.image.topics.byName(name)!.id
+  }
+}
+
+/** Returns the context of a request from an anonymous client. */
+export function requestContext(changes: Partial<RequestContext> & Pick<RequestContext, 'apiVersion'>): RequestContext {
+  return {
+    correlationId: 1,
+    clientId: 'test',
+    listenerName: 'PLAINTEXT',
+    listenerKind: 'broker',
+    clientAddress: '127.0.0.1',
+    session: anonymousSession('127.0.0.1'),
+    isForwarded: false,
+    connectionId: 1,
+    onClose: () => () => {},
+    ...changes,
   }
 }

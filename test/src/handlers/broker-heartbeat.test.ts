@@ -5,10 +5,9 @@ import { BrokerHeartbeat } from '#protocol/messages/broker-heartbeat.js'
 import { BrokerRegistration } from '#protocol/messages/broker-registration.js'
 import { brokerHeartbeat } from '#src/handlers/broker-heartbeat.js'
 import { brokerRegistration } from '#src/handlers/broker-registration.js'
-import { OWN_PROCESS, type RequestContext } from '#src/request/request-context.js'
-import { anonymousSession } from '#src/security/session.js'
+import { OWN_PROCESS } from '#src/request/request-context.js'
 import { registration } from '../controller/support.js'
-import { call, TestCluster } from './admin-support.js'
+import { call, requestContext, TestCluster } from './admin-support.js'
 
 const beatOf = (cluster: TestCluster, brokerId: number) => ({
   ...{ brokerId, brokerEpoch: cluster.image.cluster.broker(brokerId)!.epoch, currentMetadataOffset: 1000 },
@@ -16,18 +15,14 @@ const beatOf = (cluster: TestCluster, brokerId: number) => ({
 })
 
 /** A request that a node sends to itself. */
-const ownContext: RequestContext = {
+const ownContext = requestContext({
   apiVersion: 2,
   correlationId: 0,
   clientId: null,
   listenerName: 'CONTROLLER',
   listenerKind: 'controller',
-  clientAddress: '127.0.0.1',
-  session: anonymousSession('127.0.0.1'),
-  isForwarded: false,
   connectionId: OWN_PROCESS,
-  onClose: () => () => {},
-}
+})
 
 test('a broker registers and is unfenced, in every version', async () => {
   for (const apiVersion of [2, 3, 4]) {

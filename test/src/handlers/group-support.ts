@@ -5,16 +5,14 @@ import { encodeMessage, requestCodec, responseCodec } from '#protocol/codec.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { Reader } from '#protocol/reader.js'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
-import { GroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
-import { StateBudget } from '#src/coordinator/state-budget.js'
+import type { GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
 import { joinGroup } from '#src/handlers/join-group.js'
 import type { TopicLookup } from '#src/handlers/support/committed-partitions.js'
 import type { Handler } from '#src/request/handler.js'
-import type { RequestContext } from '#src/request/request-context.js'
-import { anonymousSession } from '#src/security/session.js'
-import { emptyCluster } from '../coordinator/group/test-cluster.js'
 import { GROUP_CONFIG } from '../coordinator/group/test-config.js'
-import { CountingRandom, MemoryLog, memoryLogger, VirtualClock } from '../coordinator/support.js'
+import { testCoordinator } from '../coordinator/group/test-coordinator.js'
+import { MemoryLog, VirtualClock } from '../coordinator/support.js'
+import { requestContext } from './admin-support.js'
 
 export const TOPIC_ID = 'aaaaaaaaaaaaaaaaaaaaaA'
 export const OTHER_ID = 'bbbbbbbbbbbbbbbbbbbbbA'
@@ -42,23 +40,8 @@ export class GroupWorld {
   #correlationId = 0
 
   constructor(overrides: Partial<GroupCoordinatorOptions['config']> = {}, isLed = true) {
-    this.groups = new GroupCoordinator({
-      config: {
-        ...GROUP_CONFIG,
-        offsetMetadataBytesMax: 10,
-        ...overrides,
-      },
-      cluster: emptyCluster(),
-      partitionCount: () => 2,
-      commitTimeoutMs: 5000,
-      loadBytesMax: 1_000_000,
-      compression: 'none',
-      budget: new StateBudget(1e9),
-      ticketsMax: 1000,
-      clock: this.clock,
-      random: new CountingRandom(),
-      logger: memoryLogger(),
-    })
+    const config = { ...GROUP_CONFIG, offsetMetadataBytesMax: 10, ...overrides }
+    this.groups = testCoordinator({ config, partitionCount: () => 2, clock: this.clock })
     if (isLed) for (const partition of [0, 1]) this.groups.lead(partition, new MemoryLog())
   }
 
@@ -77,18 +60,8 @@ export class GroupWorld {
     services: object = {},
   ): { answer: DecodedFields<R> | null; error: unknown; readonly isAnswered: boolean } {
     const decoded = requestCodec(api, version).read(new Reader(encodeMessage(api.request, version, request)))
-    const context: RequestContext = {
-      apiVersion: version,
-      correlationId: ++this.#correlationId,
-      clientId: 'client',
-      listenerName: 'PLAINTEXT',
-      listenerKind: 'broker',
-      clientAddress: '::1',
-      session: anonymousSession('127.0.0.1'),
-      isForwarded: false,
-      connectionId: 1,
-      onClose: () => () => {},
-    }
+    const correlationId = ++this.#correlationId
+    const context = requestContext({ apiVersion: version, correlationId, clientId: 'client', clientAddress: '::1' })
     const sent = {
       answer: null as DecodedFields<R> | null,
       /** The error that the handler threw. */

@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { OffsetRange } from '#protocol/ottla/scrub-tag.js'
 import { addRange, covers, formatRanges } from '#src/repair/offset-ranges.js'
-
-const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
+import { range } from '../../support/fixtures/scrub-status.js'
 
 test('ranges that touch are merged, and are shown with their last offsets', () => {
   const ranges: OffsetRange[] = []

@@ -3,9 +3,8 @@ import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { batchOf, records } from '../../storage/support.js'
+import { range } from '../../support/fixtures/scrub-status.js'
 import { ALL, DamagedCluster } from './support.js'
-
-const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
 
 function removeSegments(c: DamagedCluster, id: number, ...offsets: number[]): void {
   for (const offset of offsets) c.node(id).disk.remove(c.fileOf(offset))

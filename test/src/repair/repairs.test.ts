@@ -8,11 +8,10 @@ import { ReplicaRepair } from '#src/repair/replica-repair.js'
 import { suspectOffset } from '#storage/integrity/checked-batches.js'
 import { DamageError } from '#storage/segment/damage.js'
 import { batchOf } from '../../storage/support.js'
+import { range } from '../../support/fixtures/scrub-status.js'
 import { produceRequest } from '../handlers/replica-support.js'
 import { pretendHighWatermark } from '../replication/partition/support.js'
 import { ALL, DamagedCluster } from './support.js'
-
-const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
 
 test('three replicas that are damaged in different places repair each other, and keep their roles', async t => {
   const c = await DamagedCluster.start(t)

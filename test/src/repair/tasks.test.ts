@@ -14,15 +14,16 @@ import {
   flip,
   open,
   reopen,
+  withContents,
 } from '../../storage/integrity/support.js'
 import { fileOf, follow } from '../../storage/log/support.js'
 import { put, type Rig, records, startMs } from '../../storage/support.js'
 import { tiered } from '../../storage/tiered-support.js'
+import { range } from '../../support/fixtures/scrub-status.js'
 import { type Answering, amongPeers } from './mock-peers.js'
 
 const HOUR_MS = 3_600_000
 const COMPACTED = { config: { cleanupPolicy: { compact: true, delete: false } } }
-const range = (fromOffset: number, toOffset: number) => ({ fromOffset, toOffset })
 
 /** Answers with the batches that `filled` writes. */
 const intact: Answering = ({ fromOffset, toOffset }) => {
@@ -36,18 +37,6 @@ function begin(made: Rig, answer?: Answering, replicas?: number[]) {
   const remedies = new Remedies(peers.parts, peers.partition, report)
   const run = async (task: Task) => (await remedies.run(task))?.message ?? 'done'
   return { ...made, ...peers, report, remedies, run }
-}
-
-/** Returns an examined log in which some segments have the batches of the given offsets. */
-async function withFiles(files: Readonly<Record<number, readonly (number | Buffer)[]>>, opening = {}): Promise<Rig> {
-  const made = await reopen(await filled(opening), disk => {
-    for (const [baseOffset, batches] of Object.entries(files)) {
-      const bytes = Buffer.concat(batches.map(one => (typeof one === 'number' ? batchAt(one) : one)))
-      disk.writeFile(fileOf(Number(baseOffset), '.log'), bytes)
-    }
-  })
-  await examineAll(made.log)
-  return made
 }
 
 test('a check examines a suspect after a pause, and forgets one whose segment is gone', async () => {
@@ -79,7 +68,7 @@ test('the only replica writes a deleted file again, but patches nothing else, an
   const unexamined = await reopen(await filled(), disk => disk.remove(fileOf(4, '.log')))
   const tries = [
     begin(deleted, intact, [1]),
-    begin(await withFiles({ 4: [4] }), intact, [1]),
+    begin(await withContents({ 4: [4] }), intact, [1]),
     begin(unexamined, intact),
   ]
   for (const { run } of tries) await run({ type: 'patch', findings: new Findings() })
@@ -90,7 +79,7 @@ test('the only replica writes a deleted file again, but patches nothing else, an
 })
 
 interface Keeping {
-  readonly files?: Parameters<typeof withFiles>[0]
+  readonly files?: Parameters<typeof withContents>[0]
   readonly missing?: readonly [number, number][]
   readonly suppliers?: readonly number[]
   readonly expendable?: readonly [number, number][]
@@ -100,7 +89,7 @@ interface Keeping {
 
 /** Runs `keep` on one of two replicas of a compacted log, and returns the messages about salvages. */
 async function keep({ files = { 4: [4, 6] }, missing = [[5, 8]], opening = COMPACTED, ...setting }: Keeping = {}) {
-  const made = begin(await withFiles(files, opening), () => ({ kind: 'damaged', nextOffset: 16 }))
+  const made = begin(await withContents(files, opening), () => ({ kind: 'damaged', nextOffset: 16 }))
   const findings = new Findings()
   findings.missing.push(...missing.map(pair => range(...pair)))
   for (const id of setting.suppliers ?? []) findings.suppliers.add(id)
@@ -148,7 +137,7 @@ test('the report says once that batches were kept, and for a compacted log that 
 })
 
 test('the only replica skips the end of a cut file on a full disk', async () => {
-  const made = await withFiles({ 4: [4, batchAt(5).subarray(0, 30)] })
+  const made = await withContents({ 4: [4, batchAt(5).subarray(0, 30)] })
   const { run, logger, report } = begin(made, undefined, [1])
   made.disk.space = () => ({ totalBytes: 1 << 30, usableBytes: 0 })
   assert.equal(await run({ type: 'keep', findings: new Findings() }), 'done')
@@ -157,7 +146,7 @@ test('the only replica skips the end of a cut file on a full disk', async () => 
 })
 
 test('offsets are given up even if repairs are disabled', async () => {
-  const { run, remedies, parts, report } = begin(await withFiles({ 4: [4] }), () => ({
+  const { run, remedies, parts, report } = begin(await withContents({ 4: [4] }), () => ({
     kind: 'absent',
     nextOffset: 16,
   }))
@@ -258,7 +247,7 @@ test('a batch that a bit has moved within a gap of compaction is not salvaged wh
 
 /** Runs `keep` for a tiered log in which the segment at `baseOffset` is empty. */
 async function keepTiered(baseOffset: number, highestRemoteOffset: number, changes = {}, replicas?: number[]) {
-  const made = await withFiles({ [baseOffset]: [] }, { config: tiered({}) })
+  const made = await withContents({ [baseOffset]: [] }, { config: tiered({}) })
   const { run, log, change, report } = begin(made, undefined, replicas)
   log.noteUploaded(highestRemoteOffset)
   change({ areUploadsKnown: true, ...changes })
@@ -284,7 +273,7 @@ test('the only replica skips a lost file only if the object store does not have 
 test('a tiered log is fetched again if the others leave its damage to the store, but not for lost first files', async () => {
   const wholeLogFrom = async (baseOffset: number) => {
     const absent: Answering = () => ({ kind: 'absent', nextOffset: 12, committedBelow: 16 })
-    const { run, log, change } = begin(await withFiles({ [baseOffset]: [] }, { config: tiered({}) }), absent)
+    const { run, log, change } = begin(await withContents({ [baseOffset]: [] }, { config: tiered({}) }), absent)
     log.noteUploaded(11)
     change({ areUploadsKnown: true })
     const findings = new Findings()

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { readSchemaFile, type SchemaFile } from '#src/serde/schema-files.js'
 import { folderWith } from '../../support/system/scratch-folder.js'
+import { record } from './formats/examples.js'
 
 /** Writes the files, and returns a function that reads one of them as a schema. */
 function schemasIn(t: TestContext, files: Record<string, string | Buffer | object>) {
@@ -20,11 +21,6 @@ const outline = ({ references, uses }: SchemaFile) => [
 const shown = ({ schema }: SchemaFile, json: string) => schema.decode(schema.encode(json)).json
 const refused = (message: RegExp) => ({ name: 'FormatError', message })
 const proto = (text: string) => `syntax = "proto3";\n${text}`
-const record = (name: string, fields: Record<string, unknown>) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
-})
 
 test('imports are found next to the file, under the root of its package and on the import paths', async t => {
   const read = schemasIn(t, {

@@ -10,6 +10,7 @@ import { MemoryBudget } from '#src/runtime/memory-budget.js'
 import { OAuthClass } from '#src/security/sasl/classes.js'
 import { LOGIN_MS_MAX, PENDING_LOGINS_MAX } from '#src/server/pending-logins.js'
 import { guardedRequests, servedAs } from '../../support/guarded-requests.js'
+import { assertNoErrors } from '../../support/logged-errors.js'
 import { SeededRandom, testSeed } from '../../support/random.js'
 import { startVirtualNode, type VirtualNode } from '../../support/virtual-node.js'
 import { sized, type WireClient } from '../../support/wire-client.js'
@@ -159,9 +160,6 @@ test('random and damaged logins get nothing served, leak no memory and leave the
     assert.deepEqual(topics, [])
     assert.ok(!received.includes(brokers[0]!.host))
   }
-  assert.deepEqual(
-    node.logger.lines.filter(({ level }) => level === 'error'),
-    [],
-  )
+  assertNoErrors(node.logger.lines)
   assert.doesNotMatch(JSON.stringify(node.logger.lines), /unexpected error/)
 })

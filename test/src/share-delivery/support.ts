@@ -11,6 +11,7 @@ import { shareFetch } from '#src/handlers/share-fetch.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'
 import type { DeadLetterRange } from '#src/share-delivery/dead-letter/dead-letters.js'
 import { ShareLeader } from '#src/share-delivery/share-leader.js'
+import { assertNoErrors } from '../../support/logged-errors.js'
 import { nodeConfig } from '../controller/support.js'
 import { type BrokerSettingOptions, replicaSetting } from '../handlers/replica-support.js'
 import { StoredRecords } from './partition/record-model.js'
@@ -142,10 +143,7 @@ export async function shareSetting(t: TestContext, options: SettingOptions = {})
     state.holdsWrites = false
     for (const disconnect of disconnects) await disconnect()
     assert.deepEqual([stateBudget.bytes, broker.budget.used, broker.replicas.parking.size], [0, 0, 0])
-    assert.deepEqual(
-      logger.lines.filter(({ level }) => level === 'error'),
-      [],
-    )
+    assertNoErrors(logger.lines)
   })
 
   const partition = (index = 0) => broker.replicas.partitionOf('t', index)

@@ -16,14 +16,15 @@ import { batchOf, marker, put, type Rig, records, startMs, values } from '../sup
 import {
   BATCH_BYTES,
   batchAt,
+  type Contents,
   damageOf,
   examineAll,
   filled,
   flip,
-  type Opening,
   open,
   reopen,
   valueAt,
+  withContents,
 } from './support.js'
 
 const config = { cleanupPolicy: { compact: true, delete: false }, minCleanableDirtyRatio: 0 }
@@ -101,21 +102,6 @@ test('a batch with a damaged leader epoch gets the right one back', async () => 
   assert.deepEqual(await examineAll(log), [])
   assert.deepEqual(disk.readFile(fileOf(4, '.log')), intact)
 })
-
-type Contents = Readonly<Record<number, readonly (number | Buffer)[]>>
-
-/** Replaces the files of some segments of a filled log. A number stands for the batch that the log had there. */
-async function withContents(contents: Contents, opening: Opening = {}, made?: Rig): Promise<Rig> {
-  const write = (disk: SimDisk): void => {
-    for (const [baseOffset, batches] of Object.entries(contents)) {
-      const bytes = Buffer.concat(batches.map(one => (typeof one === 'number' ? batchAt(one) : one)))
-      disk.writeFile(fileOf(Number(baseOffset), '.log'), bytes)
-    }
-  }
-  const reopened = await reopen(made ?? (await filled(opening)), write)
-  await examineAll(reopened.log)
-  return reopened
-}
 
 function describe({ fromOffset, toOffset, isValid, gaps, bytes }: Salvage): string {
   const lost = gaps.map(gap => ` without ${gap.fromOffset}-${gap.toOffset}`).join('')

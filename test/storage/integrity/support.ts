@@ -8,7 +8,7 @@ import type { LogConfig } from '#storage/log/log-config.js'
 import { type RecordContent, readRecord } from '#storage/log/record/record-format.js'
 import type { ProducerLimit } from '#storage/producers/producer-limit.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
-import { folder } from '../log/support.js'
+import { fileOf, folder } from '../log/support.js'
 import { batchOf, configOf, put, type Rig, startMs, topicId } from '../support.js'
 
 export const recordPath = `${folder}/integrity-checkpoint`
@@ -108,4 +108,19 @@ export async function examineAll(log: PartitionLog): Promise<string[]> {
 
 export function suspectsOf({ directory }: Rig): number[] {
   return directory.takeSuspects().map(({ baseOffset }) => baseOffset)
+}
+
+export type Contents = Readonly<Record<number, readonly (number | Buffer)[]>>
+
+/** Replaces the files of some segments of a filled log. A number stands for the batch that the log had there. */
+export async function withContents(contents: Contents, opening: Opening = {}, made?: Rig): Promise<Rig> {
+  const write = (disk: SimDisk): void => {
+    for (const [baseOffset, batches] of Object.entries(contents)) {
+      const bytes = Buffer.concat(batches.map(one => (typeof one === 'number' ? batchAt(one) : one)))
+      disk.writeFile(fileOf(Number(baseOffset), '.log'), bytes)
+    }
+  }
+  const reopened = await reopen(made ?? (await filled(opening)), write)
+  await examineAll(reopened.log)
+  return reopened
 }

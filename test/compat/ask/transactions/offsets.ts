@@ -1,8 +1,8 @@
+import { join } from '../groups.js'
 import { ask, inVersions, type Step, untilLed } from '../step.js'
 import { addOffsets, end, start, topicsOf, untilState } from './producer.js'
 
 const TOPIC = 'txn-offsets'
-const PROTOCOL = { name: 'range', metadata: { hex: '000100000001000673747265616d00000000' } }
 
 interface CommitOptions {
   readonly epoch?: number
@@ -121,22 +121,6 @@ function invalidSteps(v: number): Step[] {
 function memberSteps(v: number): Step[] {
   const id = `member-${v}`
   const save = `${id}-member`
-  const join = (more: object = {}, step: Step = {}) =>
-    ask(
-      'JoinGroup',
-      5,
-      {
-        groupId: id,
-        sessionTimeoutMs: 30_000,
-        rebalanceTimeoutMs: 1000,
-        memberId: '',
-        protocolType: 'consumer',
-        protocols: [PROTOCOL],
-        groupInstanceId: 'one',
-        ...more,
-      },
-      { ...step, ignore: ['memberId'] },
-    )
   const as = (generation: number, memberId: string, more: object = {}) => ({
     more: { generationIdOrMemberEpoch: generation, memberId, ...more },
   })
@@ -145,7 +129,7 @@ function memberSteps(v: number): Step[] {
     start(id),
     ...(v >= 5 ? [] : [addOffsets(3, id, 0, id)]),
     commit(v, id, 'a generation of a group that does not exist', as(1, 'nobody')),
-    join({}, { save: { [save]: '/memberId' } }),
+    join(5, id, { groupInstanceId: 'one' }, { save: { [save]: '/memberId' } }),
     commit(v, id, 'the group waits for the assignment', as(1, `$${save}`)),
     ask('SyncGroup', 3, {
       groupId: id,

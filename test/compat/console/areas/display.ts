@@ -5,9 +5,8 @@ import type { Locator } from 'playwright-core'
 import { eventually } from '../../../support/wait.js'
 import { createPayments } from '../payments.js'
 import type { ConsoleSuite } from '../suite.js'
-import { LAPTOP, type Tab, TOUCH_PHONE } from '../tab.js'
+import { ANY, LAPTOP, type Tab, TOUCH_PHONE } from '../tab.js'
 
-const ANY = /.*/
 const PAYMENTS = '/messages?topic=display-payments'
 const OVERRIDE = '\u202e'
 

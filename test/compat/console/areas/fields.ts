@@ -4,9 +4,8 @@ import assert from 'node:assert/strict'
 import { eventually } from '../../../support/wait.js'
 import { createPayments, keyOfPayment } from '../payments.js'
 import type { ConsoleSuite } from '../suite.js'
-import { PHONE, type Tab } from '../tab.js'
+import { ANY, PHONE, type Tab } from '../tab.js'
 
-const ANY = /.*/
 const PAYMENTS = '/messages?topic=fields-payments'
 /** Each field differs from that of `OTHER` only where a careless literal would lose the difference. */
 const AWKWARD = String.raw`{"big":18446744073709551615,"low":-9223372036854775808,"exact":0.10000000000000000001,"power":1E+21,

@@ -4,9 +4,8 @@ import { startBroker } from '#src/index.js'
 import { TransactionalProducer } from '../../../support/transactional-producer.js'
 import { registryClient } from '../registry-client.js'
 import type { ConsoleSuite } from '../suite.js'
-import { MARKUP, type Tab } from '../tab.js'
+import { ANY, MARKUP, seeValues, type Tab } from '../tab.js'
 
-const ANY = /.*/
 const BIG = '9007199254740993'
 const START_MS = Math.floor(Date.now() / 60_000) * 60_000 - 600_000
 
@@ -24,11 +23,6 @@ const seeOrders = (tab: Tab, ids: readonly number[]) =>
   tab.seeRows(
     'Messages',
     ids.map(id => [ANY, `${id % 3}`, `${Math.floor(id / 3)}`, `order-${id}`]),
-  )
-const seeValues = (tab: Tab, values: readonly (string | RegExp)[]) =>
-  tab.seeRows(
-    'Messages',
-    values.map(value => [ANY, ANY, ANY, ANY, value]),
   )
 
 export async function checks({ check, ottla, bootstrap, registryUrl }: ConsoleSuite): Promise<void> {

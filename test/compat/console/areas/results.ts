@@ -1,15 +1,9 @@
 import assert from 'node:assert/strict'
 import type { ConsoleSuite } from '../suite.js'
 import type { Tab } from '../tab.js'
+import { seeValues } from '../tab.js'
 
-const ANY = /.*/
 const FILTER = 'value.n % 5 == 0'
-
-const seeValues = (tab: Tab, values: readonly string[]) =>
-  tab.seeRows(
-    'Messages',
-    values.map(value => [ANY, ANY, ANY, ANY, value]),
-  )
 
 /** Headless Chromium has no hidden tabs, so this only tells the page that it is hidden. */
 const setHidden = (tab: Tab, value: boolean) =>

@@ -87,7 +87,7 @@ async function runTests(directory: string, context: UpstreamContext, isOauth: bo
   args.push('--maxWorkers', String(context.jobs))
   args.push('--setupFiles', join(compatDirectory, 'upstream', 'ports.cjs'))
   const names = context.leftOut.map(name => name.slice(name.indexOf(': ') + 2))
-  if (names.length > 0) args.push('--testNamePattern', `^(?!(?:${names.map(quoted).join('|')})$)`)
+  if (names.length > 0) args.push('--testNamePattern', `^(?!(?:${names.map(RegExp.escape).join('|')})$)`)
   const finished = await run(join('node_modules', '.bin', 'jest'), [...args, '--runTestsByPath', ...context.units], {
     cwd: directory,
     env: {
@@ -103,10 +103,6 @@ async function runTests(directory: string, context: UpstreamContext, isOauth: bo
   })
   if (!existsSync(results)) throw new Error(describeEnd(finished))
   reportResults(directory, readFileSync(results, 'utf8'), context)
-}
-
-function quoted(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')
 }
 
 /** One test runs a command in the container of its broker to add partitions. This script replaces `docker`. */

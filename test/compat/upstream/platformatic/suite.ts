@@ -94,7 +94,7 @@ async function runFile(
     ...['--require', join(here, 'ports.cjs'), '--test', '--test-force-exit', `--test-timeout=${TEST_MS_MAX}`],
     ...['--require', join(here, 'platformatic', 'without-kerberos.cjs')],
     `--test-reporter=${join(here, 'platformatic', 'reporter.mjs')}`,
-    ...skipped.map(name => `--test-skip-pattern=^${name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`),
+    ...skipped.map(name => `--test-skip-pattern=^${RegExp.escape(name)}$`),
   ]
   // Tests with the same name count as one, which passes if all of them pass.
   const failed = new Set<string>()

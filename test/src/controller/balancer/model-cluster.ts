@@ -16,6 +16,7 @@ import { registeredFeatures } from '#src/metadata/supported-features.js'
 import type { BrokerClients } from '#src/peers/broker-clients.js'
 import { PeerError } from '#src/peers/peer.js'
 import { demotionOf } from '../../../support/fixtures/demotions.js'
+import { assertNoErrors } from '../../../support/logged-errors.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { directoryOf, TestClock, TestController } from '../support.js'
 
@@ -140,10 +141,7 @@ export class ModelCluster {
       if (this.isCopying) this.#copy()
       this.#placeLogs()
     }
-    assert.deepEqual(
-      this.logger.lines.filter(({ level }) => level === 'error'),
-      [],
-    )
+    assertNoErrors(this.logger.lines)
   }
 
   get partitions(): readonly PartitionImage[] {

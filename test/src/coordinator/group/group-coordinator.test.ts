@@ -4,31 +4,18 @@ import { test } from 'node:test'
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { baseSequence, sizeInBytes } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { GroupCoordinator, type GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
-import { StateBudget } from '#src/coordinator/state-budget.js'
+import type { GroupCoordinatorOptions } from '#src/coordinator/group/group-coordinator.js'
 import { sourceFolder } from '../../../support/transcript.js'
-import { CountingRandom, type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
+import { type LogLine, MemoryLog, memoryLogger, VirtualClock } from '../support.js'
 import { subscription } from './group-script.js'
-import { emptyCluster, TestCluster } from './test-cluster.js'
+import { TestCluster } from './test-cluster.js'
 import { GROUP_CONFIG } from './test-config.js'
+import { testCoordinator } from './test-coordinator.js'
 
 function setUp(overrides: Partial<GroupCoordinatorOptions> = {}) {
   const clock = new VirtualClock()
   const lines: LogLine[] = []
-  const groups = new GroupCoordinator({
-    config: GROUP_CONFIG,
-    cluster: emptyCluster(),
-    partitionCount: () => 5,
-    commitTimeoutMs: 5000,
-    loadBytesMax: 1_000_000,
-    compression: 'none',
-    budget: new StateBudget(1e9),
-    ticketsMax: 1000,
-    clock,
-    random: new CountingRandom(),
-    logger: memoryLogger(lines),
-    ...overrides,
-  })
+  const groups = testCoordinator({ partitionCount: () => 5, clock, logger: memoryLogger(lines), ...overrides })
   return { clock, groups, lines }
 }
 

@@ -7,19 +7,12 @@ import { FindCoordinator } from '#protocol/messages/find-coordinator.js'
 import { Heartbeat } from '#protocol/messages/heartbeat.js'
 import { JoinGroup } from '#protocol/messages/join-group.js'
 import { SyncGroup } from '#protocol/messages/sync-group.js'
-import { Writer } from '#protocol/writer.js'
 import { type EmbeddedBroker, startBroker } from '#src/index.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { until } from '../../../support/wait.js'
+import { encodeVersion0 } from '../../testing/controls/data/group-member.js'
 
 const succeeded = ({ errorCode }: { readonly errorCode: number }): boolean => errorCode === 0
-
-function encodeVersion0(write: (writer: Writer) => void): Buffer {
-  const writer = new Writer()
-  writer.int16(0)
-  write(writer)
-  return Buffer.concat(writer.finish())
-}
 
 function assignmentOf(...topics: string[]): Buffer {
   const assignedPartitions = topics.map(topic => ({ topic, partitions: [0] }))

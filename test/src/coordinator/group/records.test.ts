@@ -11,10 +11,7 @@ import {
   groupRecord,
   offsetRecord,
 } from '#src/coordinator/group/records.js'
-
-function hex(text: string): Buffer {
-  return Buffer.from(text.replaceAll(' ', ''), 'hex')
-}
+import { hex } from '../../../support/fixtures/hex.js'
 
 function decode(key: string, value: string | null): GroupRecordContent | undefined {
   return decodeGroupRecord(hex(key), value === null ? null : hex(value))?.content

@@ -3,10 +3,10 @@ import { test } from 'node:test'
 import { ProtocolError } from '#protocol/errors.js'
 import { batchBytes } from '#src/coordinator/shard-machine.js'
 import { decodeShareRecord, snapshotRecord, storedBytes, updateRecord } from '#src/coordinator/share/records.js'
+import { hex } from '../../../support/fixtures/hex.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 import { batch } from './support.js'
 
-const hex = (text: string) => Buffer.from(text, 'hex')
 const ID = '3af6936791224b43b4018d559da88c59'
 const KEY = { groupId: 'stored', topicId: hex(ID).toString('base64url'), partition: 0 }
 const UPDATE = {

@@ -14,10 +14,7 @@ import {
   type TransactionMetadata,
   transactionRecord,
 } from '#src/coordinator/transaction/records.js'
-
-function hex(text: string): Buffer {
-  return Buffer.from(text.replaceAll(' ', ''), 'hex')
-}
+import { hex } from '../../../support/fixtures/hex.js'
 
 const NOW = 1_700_000_000_000
 const KEY = '0000 0006 6f7264657273'

@@ -11,6 +11,7 @@ import { defaultLevel, expectKnownFeatures, supportedFeatures } from '#src/metad
 import { readCleanShutdown, writeCleanShutdown } from '#storage/directory/clean-shutdown.js'
 import { readMetaProperties } from '#storage/meta-properties.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
+import { formatOptions } from '../../raft/support/rig.js'
 
 const fixtures = fileURLToPath(new URL('../../../../../test/src/metadata/fixtures/format/', import.meta.url))
 const clusterId = 'MkU3OEVBNTcwNTJENDM2Qk'
@@ -34,20 +35,7 @@ function run(
     wallTime: () => 1_700_000_000_000,
     uuid: () => uuids[next++] ?? `AAAAAAAAAAAAAAAAAAAA${String(next + 10)}`,
   }
-  const options: StorageFormatOptions = {
-    clusterId,
-    nodeId: 1,
-    isController: true,
-    directories: ['/data'],
-    metadataDirectory: '/data',
-    quorum: { kind: 'static' },
-    controllerListenerName: 'CONTROLLER',
-    releaseVersion: null,
-    features: kafkas,
-    addScram: [],
-    ignoreFormatted: false,
-    ...changes,
-  }
+  const options = formatOptions({ clusterId, features: kafkas, ...changes })
   return { ...format(options, ports), disk }
 }
 

@@ -94,7 +94,7 @@ export function topicRecord(name: string): MetadataRecord {
   return { type: 'TopicRecord', version: 0, value: { name, topicId: METADATA_TOPIC_ID } }
 }
 
-function formatOptions(changes: Partial<StorageFormatOptions> = {}): StorageFormatOptions {
+export function formatOptions(changes: Partial<StorageFormatOptions> = {}): StorageFormatOptions {
   return {
     clusterId,
     nodeId: 1,

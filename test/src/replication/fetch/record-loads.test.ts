@@ -5,6 +5,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import type { File } from '#storage/disk.js'
 import type { SimDisk } from '../../../support/disks/sim-disk.js'
+import { assertNoErrors } from '../../../support/logged-errors.js'
 import type { WireClient } from '../../../support/wire-client.js'
 import { batchOf, produceTo, replicaSetting } from '../../handlers/replica-support.js'
 import { pretendHighWatermark } from '../partition/support.js'
@@ -163,10 +164,7 @@ test('cold partitions are served in one response, also without maxWaitMs, and no
   )
   assert.ok(parts.every(each => each.lastStableOffset === 3 && each.abortedTransactions?.length === 0))
   assert.equal(broker.budget.used, 0)
-  assert.deepEqual(
-    logger.lines.filter(({ level }) => level === 'error'),
-    [],
-  )
+  assertNoErrors(logger.lines)
 })
 
 test('only what fits in the response is loaded, and the first batch always is', async () => {

@@ -7,14 +7,13 @@ import {
   writeCurrentLeader,
   writeEndpoints,
 } from '#src/replication/partition/leader-hint.js'
+import { hex } from '../../../support/fixtures/hex.js'
 
 const hint = (leaderId: number, host: string | null, rack: string | null = null): LeaderHint => ({
   leaderId,
   leaderEpoch: 5,
   endpoint: host === null ? null : { host, port: 9092, rack },
 })
-
-const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
 
 /** Calls `write` on a buffer full of garbage, and returns the bytes that it has written. */
 function written(write: (target: Buffer, at: number) => number): Buffer {

@@ -18,6 +18,7 @@ import { allow, filterOf } from '../../../support/acls.js'
 import { recordsFrom } from '../../../support/clients/partition-requests.js'
 import { newTopic } from '../../../support/fixtures/new-topics.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
+import { assertNoErrors } from '../../../support/logged-errors.js'
 import { SeededRandom } from '../../../support/random.js'
 import type { ReplicaBroker } from '../../../support/replica-broker.js'
 import { ManualPool, poolOnTestHost } from '../../../support/system/validation-pools.js'
@@ -73,10 +74,7 @@ async function setting(options: BrokerSettingOptions = {}) {
   const release = async () => {
     pool.releaseAll()
     await made.clock.settle()
-    assert.deepEqual(
-      made.logger.lines.filter(({ level }) => level === 'error'),
-      [],
-    )
+    assertNoErrors(made.logger.lines)
   }
   const stored = () => Buffer.from(made.dial().ask(Fetch, 11, FETCH).responses[0]!.partitions[0]!.records!)
   const values = () => [...recordsFrom(stored())].map(({ text }) => text)

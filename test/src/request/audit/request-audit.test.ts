@@ -24,9 +24,11 @@ import { startBroker, startCluster } from '#src/index.js'
 import { Client } from '#src/kafka-client/client.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { ALL_ACLS, allow } from '../../../support/acls.js'
+import { plainLogin } from '../../../support/clients/kafka-client.js'
 import { connectTo } from '../../../support/cluster-client.js'
 import { sourceBatches } from '../../../support/copied-batches.js'
 import { guardedRequests, servedAs } from '../../../support/guarded-requests.js'
+import { assertNoErrors } from '../../../support/logged-errors.js'
 import { keepingLogger } from '../../../support/quiet-logger.js'
 import { folderWith } from '../../../support/system/scratch-folder.js'
 import { startVirtualNode } from '../../../support/virtual-node.js'
@@ -40,10 +42,7 @@ type Logger = ReturnType<typeof keepingLogger>
 /** Removes all lines from the logger, and returns those of the audit log as text. */
 function takeAudit(logger: Logger): string[] {
   const lines = logger.lines.splice(0)
-  assert.deepEqual(
-    lines.filter(({ level }) => level === 'error'),
-    [],
-  )
+  assertNoErrors(lines)
   return lines
     .filter(({ message }) => message.startsWith('administrative change'))
     .map(({ fields }) => fields as Record<string, string>)
@@ -73,14 +72,8 @@ after(() => {
   return kafka.close()
 })
 
-function propertiesOf(user: string): string {
-  return `security.protocol=SASL_PLAINTEXT
-sasl.mechanism=PLAIN
-sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="${user}" password="${user}-secret";`
-}
-
 async function logIn(user: string): Promise<Client> {
-  const properties = propertiesOf(user)
+  const properties = plainLogin(user, `${user}-secret`)
   const settings = await loadClientSettings({ bootstrapServer: kafka.bootstrapServers, timeout: 30_000 })
   const client = new Client({ ...settings, security: await accessOfFile(user, Buffer.from(properties)) }, () => {})
   await client.metadata([])
@@ -240,7 +233,7 @@ test('a dry run that lacks the permission is logged once, so a refused command i
   }
   assert.equal(actions.size, 6, [...actions].join())
 
-  const folder = folderWith(context, { guest: propertiesOf('guest') })
+  const folder = folderWith(context, { guest: plainLogin('guest', 'guest-secret') })
   for (const change of ['--user guest producer_byte_rate=5', '--cluster num.partitions=2']) {
     await commandsFor(kafka).run(`configs set ${change} --command-config ${join(folder, 'guest')}`)
   }

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { readCgroupCpuLimit, readCgroupMemoryLimit } from '#src/runtime/node/cgroup-limits.js'
-import { atEnd } from '../../../support/at-end.js'
 import { writeInto } from '../../../support/system/scratch-folder.js'
 
 const v1 = (top: string) => `40 36 0:36 ${top} /sys/fs/cgroup/memory rw,relatime - cgroup cgroup rw,memory`
@@ -18,13 +17,12 @@ function readLimit(
   files: Record<string, string | number>,
   read = readCgroupMemoryLimit,
 ): number {
-  const root = mkdtempSync(join(tmpdir(), 'ottla-cgroups-'))
-  const write = (path: string, content: string | number) => writeInto(root, path, `${content}\n`)
-  using _root = atEnd(() => rmSync(root, { recursive: true }))
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'ottla-cgroups-'))
+  const write = (path: string, content: string | number) => writeInto(folder.path, path, `${content}\n`)
   write('proc/self/cgroup', cgroup)
   write('proc/self/mountinfo', mountinfo)
   for (const [path, content] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, content)
-  return read(root)
+  return read(folder.path)
 }
 
 test('the lowest memory.max or memory.high of a service and its slices counts', () => {

@@ -7,6 +7,7 @@ import { RecordCodec } from '#src/serde/record-codec.js'
 import { callRegistry, type RegistryAccess } from '#src/serde/registry/registry-calls.js'
 import { SchemaCache, SchemaLookup } from '#src/serde/registry/schema-lookup.js'
 import { registryWith } from '../files/topics.js'
+import { record } from '../formats/examples.js'
 import { codecWith, recordOf, resultOf } from './samples.js'
 
 const { registry } = await registryWith({})
@@ -14,21 +15,16 @@ await callRegistry(registry, 'PUT', '/config', { compatibility: 'NONE' })
 
 const MISSPELLED = / has no symbol "FAILD"; did you mean "FAILED"\?$/
 const avroEnum = (...symbols: string[]) => ({ type: 'enum', name: 'Status', symbols })
-const avroRecord = (name: string, fields: object) => ({
-  type: 'record',
-  name,
-  fields: Object.entries(fields).map(([name, type]) => ({ name, type })),
-})
 const STATUS = { $ref: '#/definitions/Status' }
 const ORDER = `{"status":"PAID","lastStatus":null,"history":["PAID"],"byShop":{"a":"PAID"},"items":[{"state":"PAID"}],
   "note":"PAID","due":"2025-01-31"}`
 const SCHEMAS = {
-  AVRO: avroRecord('Order', {
+  AVRO: record('Order', {
     status: avroEnum('PAID', 'FAILED'),
     lastStatus: ['null', 'Status'],
     history: { type: 'array', items: 'Status' },
     byShop: { type: 'map', values: 'Status' },
-    items: ['null', { type: 'array', items: avroRecord('Item', { state: 'Status' }) }],
+    items: ['null', { type: 'array', items: record('Item', { state: 'Status' }) }],
     note: 'string',
     due: { type: 'int', logicalType: 'date' },
   }),
@@ -61,7 +57,7 @@ async function register(subject: string, given: object | string, json: string, s
 }
 
 function registerStatus(subject: string, name: string, ...symbols: string[]) {
-  return register(subject, avroRecord(name, { status: avroEnum(...symbols) }), `{"status":"${symbols[0]}"}`)
+  return register(subject, record(name, { status: avroEnum(...symbols) }), `{"status":"${symbols[0]}"}`)
 }
 
 /** Returns a function that tests values of a topic with one filter, as a consumer does. */
@@ -125,7 +121,7 @@ for (const type of ['AVRO', 'PROTOBUF', 'JSON'] as const) {
 }
 
 test('branches of Avro unions and times of day are checked', async () => {
-  const schema = avroRecord('R', {
+  const schema = record('R', {
     either: ['int', avroEnum('PAID', 'FAILED')],
     opens: { type: 'int', logicalType: 'time-millis' },
   })
@@ -173,7 +169,7 @@ test('a symbol of an older, newer or deleted version, or of another type in the 
   assert.equal(await follow(await registerStatus('orders-value', 'Order', 'LOST')), false)
   assert.equal(await follow(value), true)
 
-  await register('orders-value', avroRecord('Order', { status: 'string' }), '{"status":""}')
+  await register('orders-value', record('Order', { status: 'string' }), '{"status":""}')
   assert.equal(await resultIn('orders', 'value.status != "FAILD"', value), true)
   const events = `${SCHEMAS.PROTOBUF} message Parcel { enum State { SENT = 0; } State status = 1; }`
   assert.equal(await (await withFile('PROTOBUF', events, ORDER))('value.status != "SENT"'), true)

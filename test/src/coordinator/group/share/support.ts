@@ -2,13 +2,13 @@ import { ErrorCode } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { GroupConfig } from '#src/coordinator/group/group-config.js'
-import { GroupCoordinator } from '#src/coordinator/group/group-coordinator.js'
 import { partitionsByName } from '#src/coordinator/group/heartbeats.js'
 import { ShareGroups } from '#src/coordinator/group/share/share-groups.js'
 import type { ShareKey, ShareStateClient, StateResult } from '#src/coordinator/share/share-state.js'
 import { StateBudget } from '#src/coordinator/state-budget.js'
-import { CountingRandom, MemoryLog, memoryLogger, VirtualClock } from '../../support.js'
+import { MemoryLog, memoryLogger, VirtualClock } from '../../support.js'
 import { TestCluster } from '../test-cluster.js'
+import { testCoordinator } from '../test-coordinator.js'
 
 export type StoredStates = Map<string, { readonly stateEpoch: number; readonly startOffset: number }>
 
@@ -37,17 +37,11 @@ export class ShareWorld {
     this.topicId = this.cluster.setTopic('t', 2)
     this.budget = new StateBudget(bytesMax)
     const logger = memoryLogger()
-    this.groups = new GroupCoordinator({
+    this.groups = testCoordinator({
       config: CONFIG,
       cluster: this.cluster.view,
-      partitionCount: () => 1,
-      commitTimeoutMs: 5000,
-      loadBytesMax: 1e6,
-      compression: 'none',
       budget: this.budget,
-      ticketsMax: 1000,
       clock: this.clock,
-      random: new CountingRandom(),
       logger,
     })
     this.groups.lead(0, this.log)

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { FormatError } from '#src/serde/formats/format.js'
 import { protobufFormat } from '#src/serde/formats/protobuf/format.js'
+import { tolerating } from '../../../../support/outcomes.js'
 import type { SeededRandom } from '../../../../support/random.js'
 
 export const { parse } = protobufFormat
@@ -28,10 +29,5 @@ export function damaged(bytes: Buffer, random: SeededRandom): Buffer {
 }
 
 export function unlessRefused<T>(action: () => T): T | undefined {
-  try {
-    return action()
-  } catch (error) {
-    if (error instanceof FormatError) return undefined
-    throw error
-  }
+  return tolerating(FormatError, action)
 }

@@ -11,9 +11,11 @@ import { until } from '../../../../support/wait.js'
 
 /** Becomes the only member of a group, with partition 0 of a topic. A static member needs no open connection. */
 export async function joinAlone(address: string, groupId: string, topic: string) {
-  const metadata = encoded(writer => messageCodec(ConsumerProtocolSubscription, 0).write(writer, { topics: [topic] }))
+  const metadata = encodeVersion0(writer =>
+    messageCodec(ConsumerProtocolSubscription, 0).write(writer, { topics: [topic] }),
+  )
   const assignedPartitions = [{ topic, partitions: [0] }]
-  const assignment = encoded(writer =>
+  const assignment = encodeVersion0(writer =>
     messageCodec(ConsumerProtocolAssignment, 0).write(writer, { assignedPartitions }),
   )
   await askAddress(address, FindCoordinator, { coordinatorKeys: [groupId] })
@@ -44,7 +46,7 @@ export async function joinAlone(address: string, groupId: string, topic: string)
   return { memberId, commit }
 }
 
-function encoded(write: (writer: Writer) => void): Buffer {
+export function encodeVersion0(write: (writer: Writer) => void): Buffer {
   const writer = new Writer()
   writer.int16(0)
   write(writer)
