@@ -6,7 +6,7 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { number } from '../harness/flags.js'
-import { atEnd } from '../support/at-end.js'
+import { atEnd } from '../support/system/at-end.js'
 import { rotate, warmUp } from './alternate.js'
 import { kindsBeside } from './beside.js'
 import { discard, kafka, ottla, type Running, start } from './brokers.js'

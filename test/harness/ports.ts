@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { createSocket, type Socket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server } from 'node:net'
-import { succeeds } from '../support/outcomes.js'
+import { succeeds } from '../support/assertions/outcomes.js'
 
 /**
  * The range from which tests take their ports. The system may assign higher ports at any time, to outgoing connections

@@ -7,8 +7,8 @@ import { readCommandConfig } from '#src/kafka-client/dial-security.js'
 import { checked } from '#src/kafka-client/failure.js'
 import { getPartitions, type PartitionInfo } from '#src/kafka-client/partitions.js'
 import type { DialSecurity } from '#src/peers/dialer.js'
-import { atEnd } from '../support/at-end.js'
 import type { SeededRandom } from '../support/random.js'
+import { atEnd } from '../support/system/at-end.js'
 import { HOST, type SoakNodes } from './nodes.js'
 
 /** The topic that stays for the whole run. Each node leads one of its partitions. */

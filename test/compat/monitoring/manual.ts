@@ -4,8 +4,8 @@ import { check, type SuiteContext } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { runOrThrow } from '../../harness/process.js'
 import { fieldsAt, startMockCollector } from '../../src/services/metrics/mock-collector.js'
-import { atEnd } from '../../support/at-end.js'
 import { codeBlocks } from '../../support/markdown.js'
+import { atEnd } from '../../support/system/at-end.js'
 import type { MonitoredNode } from './nodes.js'
 
 /** The examples of the manual in one language. */

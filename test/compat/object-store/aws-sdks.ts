@@ -9,7 +9,6 @@ import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import { runOrThrow } from '../../harness/process.js'
-import { atEnd } from '../../support/at-end.js'
 import {
   AWS_ANSWERS_FILE,
   AWS_CASES,
@@ -17,6 +16,7 @@ import {
   prepareHome,
   withDefaults,
 } from '../../support/stores/aws-cases.js'
+import { atEnd } from '../../support/system/at-end.js'
 import { npmPackages, pythonPackages } from '../cache.js'
 import { versions } from '../versions.js'
 

@@ -4,7 +4,7 @@ import { type EmbeddedBroker, type RecordToProduce, type StartBrokerOptions, sta
 import { check, type SuiteContext, temporaryFolder } from '../../harness/checks.js'
 import { freePort } from '../../harness/ports.js'
 import { Program } from '../../harness/program.js'
-import { atEnd } from '../../support/at-end.js'
+import { atEnd } from '../../support/system/at-end.js'
 import { eventually } from '../../support/wait.js'
 import { demand, runScript } from './exchange.js'
 import { readRecorded, writeRecorded } from './recorded.js'

@@ -2,7 +2,7 @@
 import { STANDARD_AUTHORIZER } from '#src/config/authorizer.js'
 import { startBroker } from '#src/index.js'
 import { runScript } from '../../src/cli/container/kafka-tools/support.js'
-import { atEnd } from '../../support/at-end.js'
+import { atEnd } from '../../support/system/at-end.js'
 import { ToolServer } from '../tool-server.js'
 import type { Outcome, Part } from './part.js'
 

@@ -6,8 +6,8 @@
  */
 import { join } from 'node:path'
 import { Program } from '../../harness/program.js'
-import { atEnd } from '../../support/at-end.js'
 import { SlowCalls } from '../../support/slow/calls.js'
+import { atEnd } from '../../support/system/at-end.js'
 import { compatDirectory } from '../broker.js'
 import { confluentPython } from '../suites/confluent.js'
 import { kafkajsPackages } from '../suites/kafkajs.js'

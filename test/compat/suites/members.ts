@@ -1,6 +1,6 @@
 /** The consumer group checks that kcat and Kafka's verifiable consumer share. */
 import assert from 'node:assert/strict'
-import { atEnd } from '../../support/at-end.js'
+import { atEnd } from '../../support/system/at-end.js'
 import { eventually } from '../../support/wait.js'
 
 /** A process that is a member of a group until it is stopped. */

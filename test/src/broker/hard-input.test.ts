@@ -12,8 +12,8 @@ import { brokerHandlers } from '#src/handlers/broker.js'
 import { controllerHandlers } from '#src/handlers/controller.js'
 import { startBroker } from '#src/index.js'
 import { versionMaxOf } from '#src/request/api-table.js'
+import { assertNoErrors } from '../../support/assertions/logged-errors.js'
 import { askAddress } from '../../support/cluster-client.js'
-import { assertNoErrors } from '../../support/logged-errors.js'
 import {
   batchWithTimes,
   greatestOf,

@@ -14,7 +14,7 @@ import { alterPartitionReassignments } from '#src/controller/partitions/reassign
 import { createTopics } from '#src/controller/topics/create-topics.js'
 import { NO_LEADER, type PartitionImage, ResourceType, type TopicImage } from '#src/metadata/image.js'
 import { changedPartition, partitionOfRecord } from '#src/metadata/state/partition-state.js'
-import { tolerating } from '../../support/outcomes.js'
+import { tolerating } from '../../support/assertions/outcomes.js'
 import { SeededRandom } from '../../support/random.js'
 import { TestController } from './support.js'
 

@@ -18,7 +18,7 @@ import { DirectoryId } from '#src/metadata/directory-id.js'
 import { NO_LEADER, type PartitionImage } from '#src/metadata/image.js'
 import { imageToRecords } from '#src/metadata/image-to-records.js'
 import { MetadataState } from '#src/metadata/state/metadata-state.js'
-import { tolerating } from '../../support/outcomes.js'
+import { tolerating } from '../../support/assertions/outcomes.js'
 import { SeededRandom } from '../../support/random.js'
 import { directoryOf, TestController, throughTheLog } from './support.js'
 

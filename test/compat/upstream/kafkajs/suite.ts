@@ -2,7 +2,7 @@ import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os'
 import { delimiter, join, relative } from 'node:path'
 import { describeEnd, run } from '../../../harness/process.js'
-import { atEnd } from '../../../support/at-end.js'
+import { atEnd } from '../../../support/system/at-end.js'
 import { compatDirectory, oracleScript } from '../../broker.js'
 import { requireJava } from '../../cache.js'
 import { saslOptions, unsignedTokensOption } from '../../jaas.js'

@@ -9,7 +9,7 @@ import { silentLogger } from '#src/runtime/logger.js'
 import { makeTemporaryDirectory } from '#src/runtime/node/temporary-directory.js'
 import type { Clock, Timer } from '#src/runtime/ports.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
-import { atEnd } from '../../../support/at-end.js'
+import { atEnd } from '../../../support/system/at-end.js'
 
 const ports = { ...embeddedPorts(true), logger: silentLogger }
 const controlled = { http: '0', controls: true }

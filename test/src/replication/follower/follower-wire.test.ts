@@ -8,7 +8,7 @@ import { FollowerFetchState } from '#src/replication/follower/follower-replica.j
 import type { FollowedPartitionId } from '#src/replication/follower/follower-session.js'
 import { decodeFollowerFetch, encodeFollowerFetch, readCorrelationId } from '#src/replication/follower/follower-wire.js'
 import { TopicIndex } from '#src/replication/partition/topic-index.js'
-import { tolerating } from '../../../support/outcomes.js'
+import { tolerating } from '../../../support/assertions/outcomes.js'
 import { SeededRandom, testSeed } from '../../../support/random.js'
 
 const VERSIONS = [13, 14, 15, 16, 17, 18]

@@ -4,8 +4,8 @@ import { compact } from '#storage/compaction/compaction.js'
 import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { PartitionLog } from '#storage/log/log.js'
+import { succeeds } from '../../../support/assertions/outcomes.js'
 import { SimDisk } from '../../../support/disks/sim-disk.js'
-import { succeeds } from '../../../support/outcomes.js'
 import {
   BATCH_BYTES,
   batchAt,

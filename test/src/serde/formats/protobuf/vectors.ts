@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { FormatError } from '#src/serde/formats/format.js'
 import { protobufFormat } from '#src/serde/formats/protobuf/format.js'
-import { tolerating } from '../../../../support/outcomes.js'
+import { tolerating } from '../../../../support/assertions/outcomes.js'
 import type { SeededRandom } from '../../../../support/random.js'
 
 export const { parse } = protobufFormat
