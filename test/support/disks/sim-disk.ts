@@ -244,7 +244,7 @@ export class SimDisk implements Disk {
     const writes = node.pending.filter(operation => operation.kind === 'write')
     if (writes.length === 0 || writes.some(({ isOverwrite }) => isOverwrite)) return false
     this.#failSync(node, path, Infinity, node.size)
-    if (dropsPages) node.content = replayed(copyContent(node.durable), node.pending).buffer
+    if (dropsPages) node.content = replayed(shared(node.durable), node.pending).buffer
     return true
   }
 
@@ -748,16 +748,20 @@ function lost({ position, bytes }: WriteOperation): LostWrite {
   return { kind: 'lost', size: position + bytes.length }
 }
 
-function copyContent({ buffer, size }: Content): Content {
-  return { buffer: Buffer.from(buffer.subarray(0, size)), size }
+/** Buffers with several owners, which `changed` copies first. A crash would otherwise copy each file twice. */
+const sharedBuffers = new WeakSet<Buffer>()
+
+function shared(content: Content): Content {
+  sharedBuffers.add(content.buffer)
+  return content
 }
 
 /** The content with an operation done to it; the buffer may be longer than the content, and has zeros there. */
 function changed(content: Buffer, size: number, operation: DataOperation): Buffer {
   const end = sizeAfter(size, operation)
   let buffer = content
-  if (end > buffer.length) {
-    buffer = Buffer.alloc(Math.max(end, buffer.length * 2))
+  if (end > buffer.length || sharedBuffers.has(buffer)) {
+    buffer = Buffer.alloc(end > buffer.length ? Math.max(end, buffer.length * 2) : Math.max(end, size))
     content.copy(buffer, 0, 0, size)
   }
   if (operation.kind === 'write') operation.bytes.copy(buffer, operation.position)
@@ -779,8 +783,8 @@ function survivors(node: Node, random: SeededRandom, next: SimDisk): Node {
   const isReordered = node.pending.length > 0 && !next.keepsWriteOrder && random.below(2) === 0
   const left = (isReordered ? someSectors : firstWrites)(node, random, next.crash)
   const file = newFile()
-  file.durable = replayed(copyContent(node.durable), left)
-  file.content = copyContent(file.durable).buffer
+  file.durable = shared(replayed(shared(node.durable), left))
+  file.content = file.durable.buffer
   file.size = file.durable.size
   file.modifiedMs = node.modifiedMs
   return file
