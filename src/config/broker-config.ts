@@ -63,6 +63,7 @@ export interface AppliedConfig {
 type ValueTable = Record<string, TypedValue>
 
 let defaults: ValueTable | null = null
+let defaultEntries: [string, TypedValue][] | null = null
 
 /** Creates an object without a prototype. V8 stores it as a hash table, instead of making a hidden class per option. */
 const newTable = (): ValueTable => Object.create(null)
@@ -79,7 +80,10 @@ function defaultValues(): ValueTable {
 
 /** Parses the values and fills in defaults. An invalid value silently becomes the default, so validate first. */
 export function parseBrokerValues(effective: ConfigMap): BrokerValues {
-  const values = Object.assign(newTable(), defaultValues())
+  // `Object.assign` takes three times as long, because it sorts the keys of the hash table in each call.
+  defaultEntries ??= Object.entries(defaultValues())
+  const values = newTable()
+  for (const [name, value] of defaultEntries) values[name] = value
   for (const [name, text] of effective) {
     const parsed = validValue(name, findOption('broker', name), text)
     if (parsed !== null) values[name] = parsed.value
