@@ -24,12 +24,14 @@ const REPEATED_MAX = 10
 const REPEATED_LENGTH_MAX = 2000
 /**
  * Tests keep all cores busy, and run most code only briefly. So V8 should collect garbage less often and without helper
- * threads, and optimize only very hot functions.
+ * threads. By default, each 64 MiB of new buffers start a full collection, and so can a pause in a test.
  * A compiler thread can also deadlock a process that is ending: https://github.com/nodejs/node/issues/54918
  */
 const V8_FLAGS = [
   '--min-semi-space-size=16',
   '--initial-old-space-size=512',
+  '--external-memory-accounted-in-global-limit',
+  '--no-memory-reducer',
   '--no-flush-bytecode',
   '--single-threaded-gc',
   '--no-concurrent-recompilation',
@@ -96,7 +98,9 @@ if (!process.argv.includes('--all') && (patterns.length === 0 || needsBundle(fil
 }
 // By default, Node.js runs one file at a time on two cores.
 const cores = Math.max(2, availableParallelism() - 1)
-const scripts = patterns.length === 0 ? scriptsOf(files, cores) : files.map(compiledPath)
+// Each process loads and optimizes the broker again. Slow files differ too much for one group per core.
+const isQuick = !['--all', '--slow', '--simulated'].some(option => process.argv.includes(option))
+const scripts = patterns.length === 0 ? scriptsOf(files, isQuick ? cores : 2 * cores) : files.map(compiledPath)
 const flags = [...V8_FLAGS, ...GUARDING_BUFFERS, '--test', `--test-concurrency=${cores}`]
 const run = spawn(process.execPath, [...flags, ...options, ...scripts], {
   stdio: ['inherit', process.stdout.isTTY ? 'inherit' : 'pipe', 'inherit'],

@@ -1,5 +1,5 @@
 /** Runs test files in one process, one after the other. support/shared-processes.ts writes the scripts that call it. */
-import asyncHooks, { type AsyncHook } from 'node:async_hooks'
+import { after, before, type TestContext, test } from 'node:test'
 // Import the real timers, because the tests of the web console replace the global ones.
 import { setImmediate, setInterval, setTimeout } from 'node:timers'
 import { pathToFileURL } from 'node:url'
@@ -10,21 +10,9 @@ const GRACE_MS = 60_000
 /**
  * Runs test files in sequence. It loads each file after the tests and `after` hooks of the previous file have ended.
  * Each file must contain a test.
- *
- * node:test tracks every promise with an async hook, which takes about a sixth of the time of a test with many
- * promises. We enable that hook only while a file loads, because `describe` needs it. As a result, an uncaught error
- * still fails the run, but the report does not name its test. Also, an `after` hook that is registered inside a test
- * runs at the end of the file.
  */
 export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): Promise<void> {
-  const { createHook } = asyncHooks
-  let tracking: AsyncHook | undefined
-  asyncHooks.createHook = callbacks => {
-    const hook = createHook(callbacks)
-    tracking ??= hook
-    return hook
-  }
-  const { after, before, test } = await import('node:test')
+  before(context => forgetFinishedHooks(context as TestContext))
 
   let current = ''
   for (const event of ['uncaughtException', 'unhandledRejection']) {
@@ -52,9 +40,7 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
     let startTests = () => {}
     const loaded = new Promise<void>(resolve => (startTests = resolve))
     before(() => loaded)
-    tracking?.enable()
     await import(pathToFileURL(current).href).catch(error => void test(current, () => Promise.reject(error)))
-    tracking?.disable()
     await new Promise<void>(resolve => {
       // The nested hook is registered last, so it runs after all `after` hooks that the tests have added.
       // Let node:test leave its loop over these hooks, or it would run those of the next file too.
@@ -73,4 +59,19 @@ export async function runInTurn(paths: readonly string[], graceMs = GRACE_MS): P
     )
     process.exit(1)
   }, graceMs).unref()
+}
+
+/**
+ * node:test keeps each test with its hooks until the process ends, and an `after` hook usually refers to a whole
+ * cluster. Each full garbage collection would visit the clusters of all earlier tests.
+ */
+function forgetFinishedHooks(context: TestContext): void {
+  const prototype: TestContext = Object.getPrototypeOf(context)
+  const { after } = prototype
+  prototype.after = function (hook, options) {
+    // A hook with a second parameter expects a callback.
+    if (hook === undefined || hook.length > 1) return after.call(this, hook, options)
+    const held = [hook as (context: TestContext) => unknown]
+    after.call(this, context => held.pop()?.(context as TestContext), options)
+  }
 }

@@ -4,8 +4,6 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 
-/** Each process loads and compiles the broker again. The files that run alone come last, and even out the load. */
-const PROCESSES_PER_CORE = 2
 const NEEDS_OWN_PROCESS = [
   // The test file changes global state, listens to process events, or inspects the process's resources.
   /\bprocess\.(?!(env|execPath|platform|versions?|pid|cwd|roles|js)\b)\w|process\.env\S* =[^=]|\(process\b(\.env)?,/,
@@ -24,29 +22,22 @@ export function compiledPath(path: string): string {
   return `dist/test/${path.replace(/\.ts$/, '.js')}`
 }
 
-/** Writes the scripts that run these test files, whose paths are relative to test/, and returns their paths. */
-export function scriptsOf(paths: readonly string[], cores: number): string[] {
+/**
+ * Writes the scripts that run these test files, whose paths are relative to test/, and returns their paths. The files
+ * that can share a process form `groups` scripts. The files that run alone come last, and even out the load.
+ */
+export function scriptsOf(paths: readonly string[], groups: number): string[] {
   const texts = new Map(paths.map(path => [path, readFileSync(`test/${path}`, 'utf8')]))
-  const plain = paths.filter(path => !canRunInTurn(texts.get(path)!))
-  const others = paths.filter(path => !plain.includes(path))
-  const isolated = others.filter(
+  const isolated = paths.filter(
     path => FOLDERS_OF_OWN_PROCESSES.test(path) || NEEDS_OWN_PROCESS.some(pattern => pattern.test(texts.get(path)!)),
   )
-  const shared = others.filter(path => !isolated.includes(path))
-  const filesPerProcess = Math.ceil(shared.length / (PROCESSES_PER_CORE * cores))
+  const shared = paths.filter(path => !isolated.includes(path))
+  const filesPerProcess = Math.ceil(shared.length / groups)
   // Node.js starts the scripts in name order.
   // The long ones sort first, so that all cores finish at about the same time.
   const scripts = isolated.map(path => writeScript('single', [path]))
   while (shared.length > 0) scripts.push(writeScript('group', shared.splice(0, filesPerProcess)))
-  return [...scripts, ...plain.map(compiledPath)]
-}
-
-/**
- * Returns whether `runInTurn` can run this test source. It relies on when node:test runs hooks, which a top-level
- * `await` changes.
- */
-function canRunInTurn(text: string): boolean {
-  return !/^(await|(const|let) .*\bawait) /m.test(text)
+  return scripts
 }
 
 function writeScript(kind: string, members: readonly string[]): string {
