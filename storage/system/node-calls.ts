@@ -160,7 +160,7 @@ function laneOf({ name, parameters: [file] }: Pick<FileCall, 'name' | 'parameter
 
 /** Whether the container is too small for two workers per lane. Each takes about 10 MiB. */
 function isMemorySmall(): boolean {
-  return (process.constrainedMemory?.() || Infinity) < 512 * 1024 * 1024
+  return (process.constrainedMemory() || Infinity) < 512 * 1024 * 1024
 }
 
 function later(check: () => void): void {

@@ -28,7 +28,7 @@ export interface MemoryShares {
 
 /** Returns the memory by which Node.js has sized its heap. It ignores the limits of parent cgroups. */
 function memoryKnownToNode(): number {
-  return Math.min(totalmem(), process.constrainedMemory?.() || Infinity)
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity)
 }
 
 /** Returns the memory in bytes that the machine and all cgroups allow this process. */
