@@ -34,8 +34,8 @@ function matching(...patterns) {
   return id => patterns.some(pattern => pattern.test(slashed(id)))
 }
 
-/** Packages with native code or WebAssembly. All others become part of the scripts. */
-const external = ['@node-rs/crc32', 'fs-native-extensions', '@bokuweb/zstd-wasm']
+/** Packages with native code. All others become part of the scripts. */
+const external = ['fs-native-extensions']
 /**
  * All that every broker uses is one script: calls from script to script are slower than those within one. TLS and SASL
  * are loaded only by the nodes that use them, and so are automatic balancing and tiered storage.

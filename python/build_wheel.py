@@ -8,9 +8,8 @@ from pathlib import Path
 from uuid import NAMESPACE_URL, uuid5
 from zipfile import ZIP_DEFLATED, ZipFile
 
-# This package is WebAssembly. The other dependencies are native code, which the broker can do without.
-ZSTD = [f"node_modules/@bokuweb/zstd-wasm/{name}" for name in ("package.json", "README.md", "dist/common/**/*")]
-NPM_FILES = ["package.json", "dist/bundle/**/*", "config/*.properties", *ZSTD]
+# The optional dependencies are native code, which the broker can do without.
+NPM_FILES = ["package.json", "dist/bundle/**/*", "config/*.properties"]
 SBOM = "dist/bundle/sbom.cdx.json"
 
 

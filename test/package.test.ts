@@ -74,7 +74,7 @@ test("the licenses have the Apache text and Google's BSD notice for @bufbuild/pr
 test('the SBOM lists the packages in the scripts, those in the console and the installed ones, but no tools', () => {
   const { components }: Sbom = JSON.parse(readFileSync('dist/bundle/sbom.cdx.json', 'utf8'))
   const listed = components.map(({ name }) => name)
-  const inScripts = ['commander', 'sonic-boom', '@bufbuild/protobuf', 'fzstd']
+  const inScripts = ['commander', 'sonic-boom', '@bufbuild/protobuf']
   const { dependencies, optionalDependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
   const shipped = [...inScripts, 'preact', 'uplot', ...Object.keys({ ...dependencies, ...optionalDependencies })]
 

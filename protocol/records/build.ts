@@ -213,7 +213,7 @@ function deflated(buffer: Buffer, options: BatchHeaderOptions, compressed?: Uint
 /**
  * Builds a v2 batch, byte for byte as Kafka does, except that the compressors' output may differ. Records without an
  * explicit offset are numbered consecutively from `baseOffset`. With no records, the result is a bare 61-byte header,
- * which compaction uses to keep a producer's last sequence. Call `loadCompression` first.
+ * which compaction uses to keep a producer's last sequence.
  */
 export function buildBatch(options: BatchOptions): Buffer {
   const { records } = options

@@ -1,5 +1,5 @@
 import type { CompressionType } from './compression/compression.js'
-import { zstdInflatedBytesMax } from './compression/zstd.js'
+import { zstdInflatedBytesMax } from './compression/zstd-frames.js'
 
 /**
  * Limits on how much of a batch may be compressed or decompressed on the event loop. Each limit corresponds to about 20

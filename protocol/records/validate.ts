@@ -354,7 +354,8 @@ export function* checkInPieces(
 
   const records = buffer.subarray(position + batch.BATCH_HEADER_BYTES, position + batch.sizeInBytes(buffer, position))
   try {
-    for (const piece of decompressInPieces(compressionTypeOf(batch.compressionCode(buffer, position)), records)) {
+    const type = compressionTypeOf(batch.compressionCode(buffer, position))
+    for (const piece of decompressInPieces(type, records, true)) {
       scanner.read(piece)
       yield
     }

@@ -118,7 +118,7 @@ function moduleBytes(functions: Readonly<Record<string, WasmFunction>>, memoryBy
 /** The part of the WebAssembly API that is used here. The types of Node.js do not include it. */
 interface WebAssemblyApi {
   readonly Module: new (bytes: Uint8Array) => object
-  readonly Instance: new (module: object, imports?: unknown) => { readonly exports: unknown }
+  readonly Instance: new (module: object) => { readonly exports: unknown }
 }
 
 let hasRoom = (): boolean => true
@@ -128,23 +128,22 @@ export function limitWebAssembly(hasRoomForModule: () => boolean): void {
   hasRoom = hasRoomForModule
 }
 
-/** Starts a module. Throws if the engine has no WebAssembly, as with `node --jitless`, or no room for its memory. */
-export function startModule(bytes: Uint8Array, imports?: unknown): { readonly exports: unknown } {
-  const { WebAssembly } = globalThis as { WebAssembly?: WebAssemblyApi }
-  if (WebAssembly === undefined) throw new Error('WebAssembly is not available')
-  if (!hasRoom()) throw new Error('the limit of address space (ulimit -v) leaves no room for WebAssembly')
-  return new WebAssembly.Instance(new WebAssembly.Module(bytes), imports)
-}
-
 /** The memory and the functions of a module. The memory never grows, so views of it stay valid. */
 export type WasmExports<Name extends string> = Readonly<Record<Name, (...values: number[]) => number>> & {
   readonly memory: { readonly buffer: ArrayBuffer }
 }
 
-/** Assembles and starts a module. Throws if the engine has no WebAssembly or no SIMD, or cannot reserve the memory. */
+/**
+ * Assembles and starts a module. Throws if the engine has no WebAssembly, as with `node --jitless`, or no SIMD, or cannot
+ * reserve the memory.
+ */
 export function instantiate<Name extends string>(
   functions: Readonly<Record<Name, WasmFunction>>,
   memoryBytes: number,
 ): WasmExports<Name> {
-  return startModule(moduleBytes(functions, memoryBytes)).exports as WasmExports<Name>
+  const { WebAssembly } = globalThis as { WebAssembly?: WebAssemblyApi }
+  if (WebAssembly === undefined) throw new Error('WebAssembly is not available')
+  if (!hasRoom()) throw new Error('the limit of address space (ulimit -v) leaves no room for WebAssembly')
+  return new WebAssembly.Instance(new WebAssembly.Module(moduleBytes(functions, memoryBytes)))
+    .exports as WasmExports<Name>
 }

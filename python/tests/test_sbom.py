@@ -6,8 +6,8 @@ def test_the_sbom_lists_only_the_packages_that_the_wheel_has():
     sbom = json.loads(distribution("ottla").read_text("sboms/ottla.cdx.json"))
     names = {one["name"] for one in sbom["components"]}
 
-    assert {"@bufbuild/protobuf", "preact", "@bokuweb/zstd-wasm"} <= names
-    assert "@node-rs/crc32" not in names
+    assert {"@bufbuild/protobuf", "preact"} <= names
+    assert "fs-native-extensions" not in names
     assert sbom["dependencies"][0]["dependsOn"] == [one["bom-ref"] for one in sbom["components"]]
 
 

@@ -1,4 +1,3 @@
-import { areCompressionsAtHand, loadCompression } from '#protocol/records/compression/compression.js'
 import type { Api, DecodedFields, Encodable, Fields, ListenerKind } from '#protocol/schema.js'
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import { LogError } from '#storage/log-error.js'
@@ -172,10 +171,6 @@ export class Node {
   readonly #image = (): MetadataImage => this.#publisher.image
 
   async start(): Promise<void> {
-    // Load zstd during the start, so that the first batch does not wait for it. Embedded brokers load it when needed.
-    const warn = (err: unknown) => this.#ports.logger.warn({ err }, 'cannot load zstd')
-    const zstd = areCompressionsAtHand() ? null : loadCompression('zstd').catch(warn)
-
     expectNoIgnoredAcls(this.#config, () => this.#quorum.storedRecords())
     this.#watches.start()
     this.#setAside.start()
@@ -209,7 +204,6 @@ export class Node {
     this.#server.updateLimits({ ...buildLimits(this.#config, this.#overrides), closedTo: 'broker' })
 
     await this.#broker?.start()
-    await zstd
     this.#isOpen = true
     await this.#updateLimits()
   }

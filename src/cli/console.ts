@@ -3,6 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { Failure, Status, usage } from '../kafka-client/failure.js'
 import { isLoopback } from '../runtime/host-addresses.js'
+import { prepareCodecs } from '../runtime/node/codecs.js'
 import { MachineNames } from '../runtime/node/machine-names.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import { printable } from '../runtime/text.js'
@@ -28,6 +29,7 @@ export interface ConsoleFlags extends TargetFlags {
 
 /** Runs until a signal stops it. Resolves with the exit status. */
 export async function runConsole(servers: string | undefined, flags: ConsoleFlags): Promise<number> {
+  prepareCodecs()
   const end = new AbortController()
   setMaxListeners(0, end.signal)
   try {

@@ -1,14 +1,12 @@
 import {
   batchSizeAt,
   CURRENT_MAGIC,
-  compressionCode,
   isControl,
   lastOffset,
   magic,
   NO_PRODUCER_ID,
   producerId,
 } from '#protocol/records/batch.js'
-import { compressionTypeOf, isCompressionLoaded, loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { legacyLastOffset } from '#protocol/records/legacy.js'
@@ -50,7 +48,7 @@ export async function loadShard<Rec extends ShardRecord>(load: ShardLoad<Rec>): 
   if (load.log.mayStartEarlier === true) throw new Error(`the segments before offset ${offset} may be missing`)
   while (offset < load.log.endOffset && !load.isAbandoned()) {
     const chunk = await load.log.read(offset, load.bytesMax)
-    const next = await replayChunk(load, chunk, offset, summary)
+    const next = replayChunk(load, chunk, offset, summary)
     // Stop if the read made no progress: compaction may have removed the last records of the log.
     if (next === offset) break
     offset = next
@@ -60,12 +58,12 @@ export async function loadShard<Rec extends ShardRecord>(load: ShardLoad<Rec>): 
 }
 
 /** Replays the batches of a chunk from `offset` on. Returns the offset after them. */
-async function replayChunk<Rec extends ShardRecord>(
+function replayChunk<Rec extends ShardRecord>(
   load: ShardLoad<Rec>,
   chunk: Uint8Array,
   offset: number,
   summary: { records: number; unknown: number },
-): Promise<number> {
+): number {
   let position = 0
   try {
     for (;;) {
@@ -75,7 +73,7 @@ async function replayChunk<Rec extends ShardRecord>(
       const last = isLegacy ? legacyLastOffset(chunk, position) : lastOffset(chunk, position)
       if (last >= offset) {
         if (isLegacy) replayRecords(load, chunk, position, NO_PRODUCER_ID, summary)
-        else await replayBatch(load, chunk, position, summary)
+        else replayBatch(load, chunk, position, summary)
         offset = last + 1
       }
       position += size
@@ -86,20 +84,18 @@ async function replayChunk<Rec extends ShardRecord>(
   }
 }
 
-async function replayBatch<Rec extends ShardRecord>(
+function replayBatch<Rec extends ShardRecord>(
   load: ShardLoad<Rec>,
   chunk: Uint8Array,
   position: number,
   summary: { records: number; unknown: number },
-): Promise<void> {
+): void {
   const producer = producerId(chunk, position)
   if (isControl(chunk, position)) {
     const type = readControlMarker(chunk, position)?.type
     if (type === 'COMMIT' || type === 'ABORT') load.target.replayMarker(producer, type === 'COMMIT')
     return
   }
-  const compression = compressionTypeOf(compressionCode(chunk, position))
-  if (!isCompressionLoaded(compression)) await loadCompression(compression)
   replayRecords(load, chunk, position, producer, summary)
 }
 

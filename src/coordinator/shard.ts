@@ -1,11 +1,7 @@
 import { strict as assert } from 'node:assert'
 import { ApiError, ErrorCode, errorName } from '#protocol/errors.js'
 import { buildBatch } from '#protocol/records/build.js'
-import {
-  type CompressionType,
-  isCompressionLoaded,
-  loadCompression,
-} from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { BackOff, doubling } from '../base/back-off.js'
 import type { Ticket } from '../runtime/machine.js'
@@ -203,12 +199,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     const machine = this.#kind.createMachine(this.partition, this.#log)
     this.#machine = machine
     // An empty partition has nothing to replay, so it can become active at once.
-    if (
-      this.#log.startOffset === this.#log.endOffset &&
-      this.#log.mayStartEarlier !== true &&
-      isCompressionLoaded(this.#kind.compression) &&
-      this.#isPrepared()
-    ) {
+    if (this.#log.startOffset === this.#log.endOffset && this.#log.mayStartEarlier !== true && this.#isPrepared()) {
       this.#activate(machine)
       return
     }
@@ -232,7 +223,6 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   async #replayLog(machine: ShardMachine<Command, Response, Rec>, incarnation: number): Promise<void> {
     const { clock } = this.#ports
     const began = clock.now()
-    await loadCompression(this.#kind.compression)
     const preparing = this.#log.prepare?.() ?? null
     if (preparing !== null) await preparing
     const summary = await loadShard({

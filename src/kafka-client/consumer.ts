@@ -1,6 +1,5 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { baseOffset } from '#protocol/records/batch.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { entryOf, groupBy, sortedBy } from '../base/lists.js'
@@ -206,7 +205,6 @@ export class Consumer {
         await onGap!(cursor, { startOffset, endOffset: Math.min(endOffset, cursor.end) })
       }
       if (isVisible) {
-        await loadCompression(batch.compressionType)
         yield { cursor, records: readFromCursor(cursor, bytes, position) }
       }
       cursor.offset = Math.max(cursor.offset, Math.min(batch.lastOffset + 1, cursor.end))

@@ -3,7 +3,6 @@
  * further ones, because a quota may let only the first response through.
  */
 import { ErrorCode } from '#protocol/errors.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { isIntactAt } from '#storage/segment/any-batch.js'
 import { checked, Failure } from './failure.js'
@@ -38,7 +37,6 @@ export async function* readKeys(
       cursor.lastStableOffset = lastStableOffset
       for (const { position, batch, isVisible } of fetchedBatches(records, abortedTransactions)) {
         if (!isIntactAt(records, position)) throw new Failure(`${nameOf(cursor)} has a damaged batch`)
-        await loadCompression(batch.compressionType)
         const read = isVisible ? [...readRecords(records, position)] : []
         yield { partition: cursor.partition, records: read.filter(({ offset }) => offset >= cursor.offset) }
         cursor.offset = Math.max(cursor.offset, batch.lastOffset + 1)

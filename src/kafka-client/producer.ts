@@ -3,7 +3,7 @@ import { ErrorCode, isRetriable } from '#protocol/errors.js'
 import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { incrementSequence } from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { allFinished } from '../base/concurrency.js'
 import { sum } from '../base/lists.js'
 import { checked, refusal } from './failure.js'
@@ -63,7 +63,6 @@ export class Producer {
   }
 
   static async open(transport: Transport, topic: Topic, compression: CompressionType): Promise<Producer> {
-    await loadCompression(compression)
     const request = { transactionalId: null, transactionTimeoutMs: brokerTimeoutOf(transport) }
     const { producerId, producerEpoch } = await transport
       .retry()

@@ -1,12 +1,7 @@
 import { ApiError, ErrorCode, ProtocolError } from '#protocol/errors.js'
 import type { GetTelemetrySubscriptionsResponse } from '#protocol/messages/get-telemetry-subscriptions.js'
 import type { PushTelemetryRequest } from '#protocol/messages/push-telemetry.js'
-import {
-  compressionCodeOf,
-  compressionTypeOf,
-  decompress,
-  loadCompression,
-} from '#protocol/records/compression/compression.js'
+import { compressionCodeOf, compressionTypeOf, decompress } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { concurrentMapOrder, javaHash } from '../base/java-order.js'
@@ -56,8 +51,6 @@ export class ClientTelemetry {
   #subscriptions: Promise<readonly Subscription[]> = Promise.resolve([])
   #compiledText = ''
   #checkedChange = -1
-  /** Whether the optional package for zstd is missing. */
-  #lacksZstd = false
 
   constructor(parts: ClientTelemetryParts) {
     this.#parts = parts
@@ -75,7 +68,7 @@ export class ClientTelemetry {
       errorCode,
       clientInstanceId,
       subscriptionId: id,
-      acceptedCompressionTypes: COMPRESSIONS.slice(this.#lacksZstd ? 1 : 0).map(compressionCodeOf),
+      acceptedCompressionTypes: COMPRESSIONS.map(compressionCodeOf),
       pushIntervalMs: intervalMs,
       telemetryMaxBytes: bytesMax,
       deltaTemporality: true,
@@ -92,11 +85,6 @@ export class ClientTelemetry {
     if (errorCode !== ErrorCode.NONE) throw new ApiError(errorCode)
     if (request.metrics.length === 0) return
     const compression = compressionTypeOf(request.compressionType)
-    await loadCompression(compression).catch(() => {
-      this.#lacksZstd = true
-      this.#forget(instanceId)
-      throw new ApiError(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
-    })
     const clientId = client.clientId ?? ''
     const { prefixes } = instance.subscription
     const expiresAt = clock.now() + (request.terminating ? LAST_VALUES_MS : instance.lifetimeMs)

@@ -6,10 +6,8 @@ import {
   compressionTypeOf,
   DEFAULT_INFLATED_BYTES_MAX,
   decompress,
-  isCompressionLoaded,
-  loadCompression,
 } from '#protocol/records/compression/compression.js'
-import { zstdFrames } from '#protocol/records/compression/zstd.js'
+import { zstdFrames } from '#protocol/records/compression/zstd-frames.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { type LegacyRecord, legacyCompressionType, legacyWrapped, readLegacyRecords } from '#protocol/records/legacy.js'
@@ -135,7 +133,7 @@ export class CompactionWork {
     const type = compressionTypeOf(batch.compressionCode(buffer, position))
     // Look as far back as the producer did. Otherwise the batch could grow to its decompressed size.
     const [frame] = type === 'zstd' ? zstdFrames(buffer.subarray(position + batch.BATCH_HEADER_BYTES)) : []
-    for (const _ of copier.drain(type, { windowBytes: frame?.reachBytes ?? 0 })) await this.pause()
+    for (const _ of copier.drain(type, { windowBytes: frame?.windowBytes ?? 0 })) await this.pause()
   }
 
   /** Compresses the records that were copied from the open batch, and completes the new batch. */
@@ -166,7 +164,6 @@ export class CompactionWork {
 
   /** Decompresses at once. Throws MESSAGE_TOO_LARGE above `bytesMax`. */
   async #inflate(type: CompressionType, bytes: Uint8Array, ignoreLz4HeaderChecksum: boolean, bytesMax?: number) {
-    if (!isCompressionLoaded(type)) await loadCompression(type)
     const runJob = this.#runJob
     const limit = bytesMax ?? DEFAULT_INFLATED_BYTES_MAX
     const onLoopMax = runJob === undefined ? limit : inflatedOnLoopBytesMax(type, bytes, 0, bytes.length)

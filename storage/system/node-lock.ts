@@ -9,11 +9,8 @@ import { openOrCreate } from './node-modes.js'
 
 const lockPackage = 'fs-native-extensions'
 
-/**
- * Maps each supported version of `fs-native-extensions` to the minimum Node-API version it needs. Version 1.6.0 crashes
- * with a segmentation fault on an older Node-API.
- */
-export const lockPackageVersions: Readonly<Record<string, number>> = { '1.5.0': 8, '1.5.1': 8, '1.6.0': 10 }
+/** The package versions that may be loaded: the one in package.json, and other tested versions. */
+export const lockPackageVersions = ['1.5.0', '1.5.1', '1.6.0']
 
 /** The native API of `fs-native-extensions`. Its OFD locks conflict with other processes' fcntl locks. */
 export interface FileLocks {
@@ -34,7 +31,7 @@ export function loadFileLocks(): FileLocks | null {
   try {
     // Refuse Deno: the package loads there, but its first call crashes the process.
     if (process.versions.deno !== undefined) throw new Error(`Deno lacks functions that ${lockPackage} needs`)
-    loaded = requireFileLocks(createRequire(import.meta.url), Number(process.versions.napi))
+    loaded = requireFileLocks(createRequire(import.meta.url))
   } catch (error) {
     noteFallback('only processes of Ottla respect the locks of log directories', error)
     loaded = null
@@ -44,14 +41,13 @@ export function loadFileLocks(): FileLocks | null {
 
 type Require = ((id: string) => unknown) & { resolve(id: string): string }
 
-/** Loads the native package. Throws if it is missing, or does not support this platform or Node-API version. */
-export function requireFileLocks(require: Require, nodeApiVersion: number): FileLocks {
-  const tested = Object.keys(lockPackageVersions).filter(version => lockPackageVersions[version]! <= nodeApiVersion)
+/** Loads the native package. Throws if it is missing, has an untested version, or does not support this platform. */
+export function requireFileLocks(require: Require): FileLocks {
   // Load the file directly, because the package's own search for it takes longer than everything else at start.
   // The package does not export that file, and exports its manifest only under this name.
   const manifest = require.resolve(`${lockPackage}/package`)
   const file = join(dirname(manifest), 'prebuilds', `${process.platform}-${process.arch}`, `${lockPackage}.node`)
-  const locks = requireTested(require, lockPackage, file, tested, manifest) as Partial<FileLocks>
+  const locks = requireTested(require, lockPackage, file, lockPackageVersions, manifest) as Partial<FileLocks>
   if (typeof locks.tryLock !== 'function') throw new Error(`${file} has no tryLock`)
   return locks as FileLocks
 }

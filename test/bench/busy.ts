@@ -3,7 +3,6 @@ import { randomInt, randomUUID } from 'node:crypto'
 import { existsSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { buildBatch } from '#protocol/records/build.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { writeCertificates } from '#src/cli/certificates.js'
 import { choices } from '../harness/flags.js'
 import { findOrBuild } from '../releases/builds.js'
@@ -174,7 +173,6 @@ export const GENERATED_BUSY_WORK: Work = {
     await createWideTopic(load, broker, this.topic)
     const file = join(dirname(load), GENERATED_BATCHES)
     if (existsSync(file)) return
-    await loadCompression('zstd')
     const generateBatch = () =>
       buildBatch({ records: Array.from({ length: 1000 }, generateEvent), compression: 'zstd' })
     writeFileSync(file, Buffer.concat(Array.from({ length: 2 * PRODUCERS }, generateBatch)))

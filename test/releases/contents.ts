@@ -11,7 +11,7 @@ import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { batchSizeAt } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { askAddress } from '../support/cluster-client.js'
 import { newTopic } from '../support/fixtures/new-topics.js'
@@ -65,7 +65,6 @@ export async function writeContents(address: string): Promise<void> {
   for (const partition of PARTITIONS) {
     const leader = await leaderOf(address, partition)
     for (const [index, compression] of compressionTypes.entries()) {
-      await loadCompression(compression)
       const values = expectedValues(partition).slice(index * RECORDS_PER_BATCH, (index + 1) * RECORDS_PER_BATCH)
       const records = values.map(value => ({ timestamp: 1_790_000_000_000, key: null, value: Buffer.from(value) }))
       const sequence = { producerId: 900 + partition, producerEpoch: 0, baseSequence: index * RECORDS_PER_BATCH }
@@ -90,7 +89,6 @@ export async function writeContents(address: string): Promise<void> {
 
 /** Fails unless the cluster at 'host:port' has the contents. */
 export async function checkContents(address: string): Promise<void> {
-  await Promise.all(compressionTypes.map(type => loadCompression(type)))
   for (const partition of PARTITIONS) {
     assert.deepEqual(await valuesOf(await leaderOf(address, partition), partition), expectedValues(partition))
   }

@@ -1,6 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { choice, type Flag, number, text, toggle } from '../harness/flags.js'
 import { WANTED } from './coverage.js'
 import { FAULTY } from './damage/plan.js'
@@ -88,7 +87,6 @@ await runSimulator<typeof FLAGS, ChosenRun>({
     'fault-ms': flags['fault-ms'],
   }),
   run: async (run, { debug, dump, brief, 'fault-ms': safetyMs }, echo) => {
-    await loadCompression('zstd')
     const result = await runSeed(run.seed, {
       ...run,
       debug,

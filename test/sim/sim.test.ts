@@ -1,10 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { GROUP_KINDS } from './group-plan.js'
 import { runSeed } from './run.js'
-
-await loadCompression('zstd')
 
 /** Runs a seed twice, and checks that it passes with the same events both times. */
 async function runTwice(seed: number, options: Parameters<typeof runSeed>[1]) {

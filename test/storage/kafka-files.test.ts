@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { runToEnd } from '#storage/control-flow.js'
 import { type LoadReport, type LogDirectory, openLogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -10,8 +9,6 @@ import type { SimDisk } from '../support/disks/sim-disk.js'
 import { checkLog } from './check.js'
 import { kafkaConfig, kafkaDirectory } from './fixtures.js'
 import { append, batchOf, names, records, startMs, values } from './support.js'
-
-await loadCompression('zstd')
 
 const topics = ['codecs', 'compacted', 'empty', 'plain', 'segments', 'started', 'transactions']
 const ends = { codecs: 50, compacted: 120, empty: 0, plain: 5, segments: 100, started: 30, transactions: 61 }

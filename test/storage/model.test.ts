@@ -2,15 +2,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { readRecords } from '#protocol/records/reader.js'
 import type { LogConfig } from '#storage/log/log-config.js'
 import { SimDisk } from '../support/disks/sim-disk.js'
 import { SeededRandom } from '../support/random.js'
 import { checkLog } from './check.js'
 import { append, batchOf, type Rig, records, rig, startMs } from './support.js'
-
-await loadCompression('zstd')
 
 const seeds = Number(process.env.STORAGE_SEEDS ?? 12)
 const operations = 150

@@ -1,10 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import {
-  type CompressionType,
-  DEFAULT_INFLATED_BYTES_MAX,
-  loadCompression,
-} from '#protocol/records/compression/compression.js'
+import { type CompressionType, DEFAULT_INFLATED_BYTES_MAX } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import {
   type BatchDescription,
@@ -14,8 +10,6 @@ import {
   type StoredRecord,
 } from '#protocol/records/reader.js'
 import { readRecord, recordCursor, recordHeaders, recordKey, recordValue } from '#protocol/records/record.js'
-
-await loadCompression('zstd')
 
 /** A record in a vector. Bytes are base64. Headers are omitted if there are none. */
 export interface VectorRecord {

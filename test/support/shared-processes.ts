@@ -10,8 +10,8 @@ const NEEDS_OWN_PROCESS = [
   /globalThis|fake-browser|syncBuiltinESMExports/,
   // The test file imports other test files to run them again, but a process loads each file only once.
   /import\('.*\.test\.js'/,
-  // Codecs are loaded once per process.
-  /isCompressionLoaded|enableKeptDecoders/,
+  // The kept decoders are enabled for the whole process.
+  /enableKeptDecoders/,
   // Top-level `beforeEach` and `afterEach` hooks would also run for the tests of later files.
   /^(before|after)Each\(/m,
 ]

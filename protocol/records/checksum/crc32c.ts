@@ -1,5 +1,5 @@
-import { createRequire } from 'node:module'
-import { noteFallback, requireTested } from '../native-package.js'
+import { noteFallback } from '../native-package.js'
+import { loadZlib } from '../zlib.js'
 import { makeCrcTables, runCrc } from './crc-tables.js'
 import { type FoldedCrc, makeFoldedCrc } from './crc32c-wasm.js'
 
@@ -15,33 +15,9 @@ const FOLDED_BYTES_MIN = 4096
 
 const byTables: Crc32c = (buffer, start, end) => ~runCrc(tables, -1, buffer, start, end) >>> 0
 
-interface NativeCrc {
-  crc32c(input: Uint8Array, previous?: number): number
-}
-
-const crcPackage = '@node-rs/crc32'
-/** The package versions that may be loaded: those in package.json, and other tested versions. */
-export const crcPackageVersions = ['1.10.8']
-/** The platform packages of `@node-rs/crc32` for the most common platforms. npm installs one of them. */
-const builds = ['linux-x64-gnu', 'linux-arm64-gnu', 'darwin-arm64', 'darwin-x64', 'win32-x64-msvc']
-
-function loadNative(): NativeCrc {
-  const require = createRequire(import.meta.url)
-  for (const build of builds) {
-    const name = `${crcPackage}-${build}`
-    try {
-      // Load the platform package directly, because the main package would search for it at every start.
-      return requireTested(require, name, name, crcPackageVersions) as NativeCrc
-    } catch {
-      // This package is for another platform.
-    }
-  }
-  return requireTested(require, crcPackage, crcPackage, crcPackageVersions) as NativeCrc
-}
-
 function makeNative(): Crc32c {
-  const { crc32c: compute } = loadNative()
-  if (compute(Buffer.from('123456789')) !== 0xe3069283) throw new Error(`${crcPackage} does not compute CRC-32C`)
+  const { crc32c: compute } = loadZlib()
+  if (compute === undefined) throw new Error('node:zlib has no crc32c')
   return (buffer, start, end) => compute(start === 0 && end === buffer.length ? buffer : buffer.subarray(start, end))
 }
 
@@ -64,19 +40,26 @@ function tryToMake(make: () => Crc32c, what: string): Crc32c | null {
   }
 }
 
-const native = tryToMake(makeNative, 'native code')
-/** To save memory, the WebAssembly is compiled on first use. */
+/** To save time at the start and memory, node:zlib is loaded and the WebAssembly is compiled on first use. */
+let forSmall: Crc32c | undefined
 let forLarge: Crc32c | undefined
+/** A start checks a few small batches. The tables need less time for this many bytes than loading node:zlib does. */
+let tableBytesLeft = 256 * 1024
 
 /** Returns the unsigned CRC-32C (Castagnoli) of `buffer[start, end)`. Used by v2 batches and producer snapshots. */
 export function crc32c(buffer: Uint8Array, start: number, end: number): number {
   if (end - start < NATIVE_BYTES_MIN) return byTables(buffer, start, end)
-  if (end - start < FOLDED_BYTES_MIN && native !== null) return native(buffer, start, end)
+  if (end - start < FOLDED_BYTES_MIN) return (forSmall ?? chooseForSmall(end - start))(buffer, start, end)
   return (forLarge ?? chooseForLarge())(buffer, start, end)
 }
 
+function chooseForSmall(bytes: number): Crc32c {
+  if ((tableBytesLeft -= bytes) > 0) return byTables
+  return (forSmall ??= tryToMake(makeNative, 'native code') ?? chooseForLarge())
+}
+
 function chooseForLarge(): Crc32c {
-  return (forLarge ??= tryToMake(makeWasm, 'WebAssembly') ?? native ?? byTables)
+  return (forLarge ??= tryToMake(makeWasm, 'WebAssembly') ?? tryToMake(makeNative, 'native code') ?? byTables)
 }
 
 /** Returns the WebAssembly CRC-32C, for callers that put their bytes into its work area; null if it is unavailable. */

@@ -1,21 +1,11 @@
 import { corrupt, InvalidRecordError, tooLarge } from '../error.js'
 import { loadZlib } from '../zlib.js'
-import { enableKeptDecoders, hasKeptDecoders, inflateKept, type RuntimeVersions } from './kept-decoders.js'
+import { hasKeptDecoders, inflateKept } from './kept-decoders.js'
 import { LZ4_LEVEL_FAST, lz4Deflate, lz4DeflatedBytesMax, lz4Inflate } from './lz4.js'
 import { decompressInPieces } from './pieces.js'
 import { isScratch, SCRATCH_BYTES_MAX, takeScratch } from './scratch.js'
 import { snappyDeflate, snappyDeflatedBytesMax, snappyInflate, snappyInflatedBytes } from './snappy.js'
-import {
-  isZstdAtHand,
-  isZstdLoaded,
-  loadZstd,
-  loadZstdWhenNeeded,
-  ZSTD_LEVEL_DEFAULT,
-  ZSTD_LEVEL_MAX,
-  ZSTD_LEVEL_MIN,
-  zstdDeflate,
-  zstdInflate,
-} from './zstd.js'
+import { ZSTD_LEVEL_DEFAULT, ZSTD_LEVEL_MAX, ZSTD_LEVEL_MIN, zstdDeflate, zstdInflate } from './zstd.js'
 
 /** The compression types. The index is the code in the batch header. */
 export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
@@ -36,30 +26,6 @@ export function compressionTypeOf(code: number): CompressionType {
 
 export function compressionCodeOf(type: CompressionType): number {
   return compressionTypes.indexOf(type)
-}
-
-/** Whether `compress` and `decompress` can be called for this type now. */
-export function isCompressionLoaded(type: CompressionType): boolean {
-  return type !== 'zstd' || isZstdLoaded()
-}
-
-/** Whether every compression codec is loaded or can be loaded synchronously. */
-export function areCompressionsAtHand(): boolean {
-  return isZstdAtHand()
-}
-
-/**
- * Enables lazy loading of codecs, so that `loadCompression` is not needed. `read` is used to read a codec's files. The
- * runtime `versions` determine whether the reusable native gzip and zstd decoders are enabled.
- */
-export function loadCompressionsWhenNeeded(read: (path: string) => Uint8Array, versions: RuntimeVersions): void {
-  loadZstdWhenNeeded(read)
-  enableKeptDecoders(versions)
-}
-
-/** Loads a codec. Safe to call repeatedly. */
-export function loadCompression(type: CompressionType): Promise<void> {
-  return type === 'zstd' ? loadZstd() : Promise.resolve()
 }
 
 function inflateGzip(source: Uint8Array, bytesMax: number): Buffer {
@@ -111,12 +77,16 @@ function inflateLz4(source: Uint8Array, bytesMax: number, ignoreHeaderChecksum: 
   return target.subarray(0, length)
 }
 
-/** Like `decompress`, but avoids a copy: the next call of any function of this module may overwrite the result. */
+/**
+ * Like `decompress`, but avoids a copy: the next call of any function of this module may overwrite the result. It is
+ * meant for validation, so by default it applies Kafka's limits for zstd windows (see zstd.ts).
+ */
 export function decompressTransient(
   type: CompressionType,
   source: Uint8Array,
   bytesMax: number,
   ignoreLz4HeaderChecksum = false,
+  isProduced = true,
 ): Uint8Array {
   switch (type) {
     case 'none':
@@ -128,7 +98,7 @@ export function decompressTransient(
     case 'lz4':
       return inflateLz4(source, bytesMax, ignoreLz4HeaderChecksum)
     case 'zstd':
-      return zstdInflate(source, bytesMax)
+      return zstdInflate(source, bytesMax, isProduced)
   }
 }
 
@@ -142,7 +112,7 @@ export function decompress(
   bytesMax: number,
   ignoreLz4HeaderChecksum = false,
 ): Buffer {
-  const plain = decompressTransient(type, source, bytesMax, ignoreLz4HeaderChecksum)
+  const plain = decompressTransient(type, source, bytesMax, ignoreLz4HeaderChecksum, false)
   return isScratch(plain) ? Buffer.from(plain) : asBuffer(plain)
 }
 

@@ -1,8 +1,9 @@
-import { createZstdStream, loadZlib } from '../zlib.js'
+import { loadZlib, SyncStream } from '../zlib.js'
 import { type CompressionType, clampLevel, compress } from './compression.js'
-import { hasZstdStreams } from './kept-decoders.js'
 import { LZ4_END_MARK_BYTES, LZ4_WRITTEN_HEADER_BYTES } from './lz4.js'
 import { STREAM_HEADER_BYTES } from './snappy.js'
+import { ZSTD_CONTINUE } from './zstd.js'
+import { KAFKA_WINDOW_LOG_MAX } from './zstd-frames.js'
 
 /*
  * Compresses in pieces, for batches that are too large to be in memory at once. The result is always one frame or one
@@ -37,7 +38,7 @@ export function compressInPieces(type: CompressionType, options: PieceCompressor
     case 'lz4':
       return blockCompressor(type, level, LZ4_WRITTEN_HEADER_BYTES, LZ4_END_MARK_BYTES)
     case 'zstd':
-      return hasZstdStreams() ? zstdCompressor(options) : collectingCompressor(type, level)
+      return zstdCompressor(options)
   }
 }
 
@@ -87,27 +88,23 @@ function gzipCompressor(level: number | undefined): PieceCompressor {
   }
 }
 
-const ZSTD_CONTINUE = 0
 const ZSTD_END = 2
-/** The window of the default level, and the largest one that Kafka's clients decompress. */
+/** The window of the default level. */
 const ZSTD_WINDOW_LOG_USUAL = 21
-const ZSTD_WINDOW_LOG_MAX = 27
 
 function zstdCompressor({ level, windowBytes = 0 }: PieceCompressorOptions): PieceCompressor {
-  const windowLog = Math.min(Math.ceil(Math.log2(windowBytes)), ZSTD_WINDOW_LOG_MAX)
-  const stream = createZstdStream('Compress', {
-    ZSTD_c_compressionLevel: clampLevel('zstd', level),
-    ...(windowLog > ZSTD_WINDOW_LOG_USUAL && { ZSTD_c_windowLog: windowLog, ZSTD_c_enableLongDistanceMatching: 1 }),
+  const windowLog = Math.min(Math.ceil(Math.log2(windowBytes)), KAFKA_WINDOW_LOG_MAX)
+  const { constants } = loadZlib()
+  const longRange = { [constants.ZSTD_c_windowLog]: windowLog, [constants.ZSTD_c_enableLongDistanceMatching]: 1 }
+  const stream = new SyncStream('ZstdCompress', {
+    [constants.ZSTD_c_compressionLevel]: clampLevel('zstd', level),
+    ...(windowLog > ZSTD_WINDOW_LOG_USUAL && longRange),
   })
-  let failure: string | null = null
-  stream._handle.onerror = message => {
-    failure = message
-  }
   // One call always suffices, because the encoder holds back less than a block of 128 KiB.
   const target = Buffer.allocUnsafeSlow(2 * COMPRESSED_PIECE_BYTES_MAX)
   const run = (mode: number, piece: Uint8Array): Uint8Array => {
-    stream._handle.writeSync(mode, piece, 0, piece.length, target, 0, target.length)
-    const [roomLeft = 0, unread] = stream._writeState
+    const failure = stream.write(mode, piece, 0, target)
+    const { roomLeft, unread } = stream
     if (failure !== null || roomLeft === 0 || unread !== 0) throw new Error(`zstd cannot compress a piece: ${failure}`)
     return Buffer.from(target.subarray(0, target.length - roomLeft))
   }
@@ -115,20 +112,8 @@ function zstdCompressor({ level, windowBytes = 0 }: PieceCompressorOptions): Pie
     write: piece => run(ZSTD_CONTINUE, piece),
     end() {
       const rest = run(ZSTD_END, target.subarray(0, 0))
-      stream.destroy()
+      stream.close()
       return rest
     },
-  }
-}
-
-/** Keeps all pieces until the end, because the zstd package can compress only at once. */
-function collectingCompressor(type: CompressionType, level: number | undefined): PieceCompressor {
-  const pieces: Buffer[] = []
-  return {
-    write(piece) {
-      pieces.push(Buffer.from(piece))
-      return Buffer.alloc(0)
-    },
-    end: () => compress(type, Buffer.concat(pieces.splice(0)), level),
   }
 }

@@ -1,12 +1,10 @@
 import { crc32 } from '../checksum/crc32.js'
 import { corrupt } from '../error.js'
-import { createZstdStream, loadZlib, type ZlibStream } from '../zlib.js'
+import { loadZlib, SyncStream } from '../zlib.js'
 import type { CompressionType } from './compression.js'
-import { hasZstdStreams } from './kept-decoders.js'
 import { lz4Pieces } from './lz4.js'
 import { snappyPieces } from './snappy.js'
-import { zstdFrames } from './zstd.js'
-import { portableZstdPieces } from './zstd-portable.js'
+import { zstdPieces } from './zstd.js'
 
 /*
  * Decompresses in pieces, for batches that are too large to be in memory at once. It is slower than `decompress`, but
@@ -15,9 +13,13 @@ import { portableZstdPieces } from './zstd-portable.js'
 
 /**
  * Decompresses `source` in pieces. Each piece is valid until the next one is requested. For damaged data, returns the
- * readable pieces and then throws CORRUPT_MESSAGE.
+ * readable pieces and then throws CORRUPT_MESSAGE. `isProduced` applies Kafka's limits for zstd windows (see zstd.ts).
  */
-export function decompressInPieces(type: CompressionType, source: Uint8Array): Generator<Uint8Array, void, void> {
+export function decompressInPieces(
+  type: CompressionType,
+  source: Uint8Array,
+  isProduced = false,
+): Generator<Uint8Array, void, void> {
   switch (type) {
     case 'none':
       return [source].values() as Generator<Uint8Array, void, void>
@@ -28,7 +30,7 @@ export function decompressInPieces(type: CompressionType, source: Uint8Array): G
     case 'lz4':
       return lz4Pieces(source)
     case 'zstd':
-      return hasZstdStreams() ? nativeZstdPieces(source) : portableZstdPieces(source)
+      return zstdPieces(source, isProduced)
   }
 }
 
@@ -38,7 +40,7 @@ const GZIP_PIECE_BYTES = 16 * 1024
 
 /** Decompresses all members of a gzip file. As in Kafka, trailing bytes are ignored. */
 function* gzipPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
-  const stream = loadZlib().createInflateRaw({ chunkSize: 64 }) as unknown as ZlibStream
+  const stream = new SyncStream('InflateRaw')
   const target = new Uint8Array(GZIP_PIECE_BYTES)
   try {
     for (let at = 0; at === 0 || source.length - at > 18; stream.reset()) {
@@ -50,27 +52,22 @@ function* gzipPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
       at = yield* memberPieces(stream, source, start, target)
     }
   } finally {
-    stream.destroy()
+    stream.close()
   }
 }
 
 /** Decompresses the DEFLATE data at `start` and checks the trailer behind it. Returns the end of the member. */
-function* memberPieces(stream: ZlibStream, source: Uint8Array, start: number, target: Uint8Array) {
+function* memberPieces(stream: SyncStream, source: Uint8Array, start: number, target: Uint8Array) {
   const zlib = loadZlib()
-  let failure: string | null = null
-  stream._handle.onerror = message => {
-    failure = message
-  }
-
   let at = start
   let crc = 0
   let length = 0
   // zlib leaves room in the target only at the end of the DEFLATE data, or if the source is cut off before that.
   for (let roomLeft = 0; roomLeft === 0;) {
-    stream._handle.writeSync(zlib.constants.Z_SYNC_FLUSH, source, at, source.length - at, target, 0, target.length)
+    const failure = stream.write(zlib.constants.Z_SYNC_FLUSH, source, at, target)
     if (failure !== null) throw corrupt('gzip', failure)
-    roomLeft = stream._writeState[0]!
-    at = source.length - stream._writeState[1]!
+    roomLeft = stream.roomLeft
+    at = source.length - stream.unread
     if (roomLeft === target.length) break
     const piece = target.subarray(0, target.length - roomLeft)
     crc = zlib.crc32(piece, crc)
@@ -106,33 +103,4 @@ function gzipHeaderEnd(source: Uint8Array, start: number): number {
     at += 2
   }
   return at <= source.length ? at : -1
-}
-
-const ZSTD_PIECE_BYTES = 128 * 1024
-/** Allows the windows that the other decoders accept. Only the part of a window that the data fills takes memory. */
-const ZSTD_WINDOW_LOG_MAX = 30
-const ZSTD_CONTINUE = 0
-
-/** Decompresses all frames into one reused buffer. */
-function* nativeZstdPieces(source: Uint8Array): Generator<Uint8Array, void, void> {
-  const stream = createZstdStream('Decompress', { ZSTD_d_windowLogMax: ZSTD_WINDOW_LOG_MAX })
-  const target = Buffer.allocUnsafeSlow(ZSTD_PIECE_BYTES)
-  let failure: string | null = null
-  stream._handle.onerror = message => {
-    failure = message
-  }
-  try {
-    // The decoder would wait for the rest of an incomplete frame, so give it only whole ones.
-    for (const { start, end } of zstdFrames(source)) {
-      for (let at = start, roomLeft = 0; roomLeft === 0;) {
-        stream._handle.writeSync(ZSTD_CONTINUE, source, at, end - at, target, 0, target.length)
-        if (failure !== null) throw corrupt('zstd', failure)
-        roomLeft = stream._writeState[0]!
-        at = end - stream._writeState[1]!
-        if (roomLeft < target.length) yield target.subarray(0, target.length - roomLeft)
-      }
-    }
-  } finally {
-    stream.destroy()
-  }
 }

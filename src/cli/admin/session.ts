@@ -5,6 +5,7 @@ import type { Environment } from '../../config/sources.js'
 import { Client } from '../../kafka-client/client.js'
 import { Failure, Status, shellWord } from '../../kafka-client/failure.js'
 import { addressText } from '../../runtime/host-addresses.js'
+import { prepareCodecs } from '../../runtime/node/codecs.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { remoteRegistry } from '../../serde/registry/remote-registry.js'
 import { DEFAULT_SERVER } from '../connection/client-settings.js'
@@ -33,6 +34,7 @@ export class AdminSession {
   #registry: Promise<RegistryAccess | null> | undefined
 
   constructor(target: Target, terminal: Terminal, options: SessionOptions, env: Environment = {}) {
+    prepareCodecs()
     this.client = new Client(target.settings, reason => terminal.progress(`Retrying: ${reason}`))
     this.target = target
     this.terminal = terminal

@@ -10,9 +10,7 @@ const SUPPLIED_TEXTS = [
   // Our own LICENSE is the plain Apache text. Google's BSD text is a comment in the package's code.
   { name: /^@bufbuild\/protobuf$/, license: '(Apache-2.0 AND BSD-3-Clause)', path: 'LICENSE' },
   { name: /^@aws-sdk\//, license: 'Apache-2.0', path: 'node_modules/@aws-sdk/core/LICENSE' },
-  { name: /^@bokuweb\/zstd-wasm$/, license: 'MIT', path: 'src/cli/packaging/zstd-wasm.txt' },
   { name: /^@koromix\/koffi-/, license: 'MIT', path: 'src/cli/packaging/koffi.txt' },
-  { name: /^@node-rs\/crc32-/, license: 'MIT', path: 'node_modules/@node-rs/crc32/LICENSE' },
 ]
 
 /** A block comment that begins a line, or a run of line comments. */

@@ -1,10 +1,9 @@
-import { readFileSync } from 'node:fs'
-import { loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
+import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
 import { limitWebAssembly } from '#protocol/records/wasm.js'
 import { hasRoomForWebAssembly } from '#storage/system/node-limits.js'
 
-/** Lets this thread load codecs and checksums on their first use, as far as the process has room for them. */
+/** Lets this thread use the fast decoders and checksums, as far as the runtime allows and the process has room. */
 export function prepareCodecs(): void {
   limitWebAssembly(hasRoomForWebAssembly)
-  loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+  enableKeptDecoders(process.versions)
 }

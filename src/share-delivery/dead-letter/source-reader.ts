@@ -1,5 +1,4 @@
-import { CURRENT_MAGIC, compressionCode, lastOffset, magic } from '#protocol/records/batch.js'
-import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
+import { CURRENT_MAGIC, lastOffset, magic } from '#protocol/records/batch.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { legacyLastOffset } from '#protocol/records/legacy.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
@@ -46,7 +45,6 @@ export class SourceReader {
     const batch = await this.#read(offset)
     if (batch === null) return
     const isLegacy = magic(batch, 0) < CURRENT_MAGIC
-    if (!isLegacy) await loadCompression(compressionTypeOf(compressionCode(batch, 0)))
     this.#to = isLegacy ? legacyLastOffset(batch, 0) : lastOffset(batch, 0)
     this.#records = readRecords(batch, 0, INFLATED_BYTES_MAX)
   }

@@ -1,7 +1,4 @@
 import { ApiError, ErrorCode, errorName, isRetriable } from '#protocol/errors.js'
-import { batchPositions } from '#protocol/records/batch.js'
-import { isCompressionLoaded, loadCompression } from '#protocol/records/compression/compression.js'
-import { describeBatch } from '#protocol/records/reader.js'
 import { entryOf, groupBy } from '../../base/lists.js'
 import { Deadline, Retry } from '../../base/retry.js'
 import { REMOTE_METADATA_TOPIC } from '../../config/tiering/tiering-settings.js'
@@ -223,8 +220,6 @@ export class MetadataTopic implements Catalog {
     const { reading, logger } = this.#parts
     const { partition } = source
     if (fetched.errorCode === ErrorCode.NONE && !fetched.hasDiverged) {
-      // Load the zstd codec on demand, because the topic may be configured with any compression.
-      if (needsZstd(fetched.records)) await loadCompression('zstd')
       if (this.#sources[partition] !== source) throw notReady()
       source.replay(fetched.records, fetched.highWatermark)
       return
@@ -283,11 +278,6 @@ export class MetadataTopic implements Catalog {
     const giveUp = (last: Error) => new Error(`${REMOTE_METADATA_TOPIC} is not available: ${reasonOf(last)}`)
     return new Retry(new Deadline(timeoutMs, clock), { backOff: BACK_OFF, isTemporary, signal, giveUp })
   }
-}
-
-function needsZstd(records: Uint8Array): boolean {
-  if (isCompressionLoaded('zstd')) return false
-  return [...batchPositions(records)].some(at => describeBatch(records, at).compressionType === 'zstd')
 }
 
 function notReady(): ApiError {

@@ -5,7 +5,7 @@
  *   object    | frame 0 | frame 1 | frame 2 |
  */
 
-import { zstdInflatedBytesMax } from '#protocol/records/compression/zstd.js'
+import { zstdInflatedBytesMax } from '#protocol/records/compression/zstd-frames.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import { type ObjectStore, StoreFailure } from '../../object-store/object-store.js'
@@ -105,7 +105,6 @@ async function inflate(bytes: Buffer, bytesMax: number, name: string, runJob: Ru
     return Buffer.from(plain.buffer, plain.byteOffset, plain.length)
   } catch (error) {
     if (!(error instanceof InvalidRecordError)) throw error
-    if (error.kind !== 'UNSUPPORTED_COMPRESSION_TYPE') throw damaged(name, error.message)
-    throw new StoreFailure('refused', `${name} is compressed: ${error.message}`)
+    throw damaged(name, error.message)
   }
 }

@@ -226,7 +226,7 @@ export class Pumps {
       if (found !== null && batch.baseOffset(found, 0) <= offset) continue
       return log.stop(`the source may have lost or compacted the end of the transaction at offset ${offset}`)
     }
-    await log.sampleSchemaIds(records)
+    log.sampleSchemaIds(records)
     asked.arrival = { records, gaps, isDamaged: trusted.damage !== null }
   }
 

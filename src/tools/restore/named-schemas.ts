@@ -103,7 +103,7 @@ async function sampleIds(job: TopicRestoreJob, source: Source) {
   let bytes = 0
   for await (const batches of readBatches(job.store, source.manifest, job.signal)) {
     job.signal.throwIfAborted()
-    await entryOf(samplers, batches.topic.name, () => new SchemaIdSampler()).add(batches.bytes)
+    entryOf(samplers, batches.topic.name, () => new SchemaIdSampler()).add(batches.bytes)
     bytes += batches.bytes.length
     job.onProgress({ step: 'schemas', bytes, totalBytes })
   }

@@ -5,7 +5,6 @@
  * few different ones. So ids count only if most records of a sample have one, and if they repeat.
  */
 import * as batch from '#protocol/records/batch.js'
-import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { unique } from '../../base/lists.js'
@@ -33,7 +32,7 @@ export class SchemaIdSampler {
   }
 
   /** Samples the first and the last data batch of these batches. */
-  async add(bytes: Uint8Array): Promise<void> {
+  add(bytes: Uint8Array): void {
     let [first, last] = [-1, -1]
     for (const at of batch.batchPositions(bytes)) {
       if (batch.magic(bytes, at) < batch.CURRENT_MAGIC || batch.isControl(bytes, at)) continue
@@ -42,7 +41,6 @@ export class SchemaIdSampler {
     }
     for (const at of first < 0 ? [] : unique([first, last])) {
       try {
-        await loadCompression(compressionTypeOf(batch.compressionCode(bytes, at)))
         let count = 0
         for (const record of readRecords(bytes, at, INFLATED_BYTES_MAX)) {
           this.#addRecord(record)

@@ -1,15 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import type { StoredRecord } from '#protocol/records/reader.js'
 import type { Client } from '../../kafka-client/client.js'
 import { checked, Failure, refusal } from '../../kafka-client/failure.js'
-import {
-  EARLIEST,
-  fetchedBatches,
-  fetchFromLeader,
-  LATEST,
-  listFromLeader,
-} from '../../kafka-client/leader-requests.js'
+import { EARLIEST, fetchFromLeader, LATEST, listFromLeader } from '../../kafka-client/leader-requests.js'
 import type { PartitionWithLeader } from '../../kafka-client/transport.js'
 import { RegistryState } from '../../serde/registry/state/registry-state.js'
 import { encodeKey } from '../../serde/registry/stored/encode.js'
@@ -100,7 +93,6 @@ export class SchemasReader {
       }
       end = Math.min(end, checked(fetched, this.#subject).highWatermark)
       if (log.offset >= end) return
-      for (const { batch } of fetchedBatches(fetched.records, null)) await loadCompression(batch.compressionType)
       this.revision++
       Array.from(log.replay(fetched.records))
       if (log.offset === position.offset) throw tryAgain()

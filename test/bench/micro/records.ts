@@ -2,10 +2,10 @@
  * node dist/test/bench/micro/records.js
  * Prints what validating a batch costs a leader.
  */
-import { readFileSync } from 'node:fs'
 import { stamp } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { compressionTypes, loadCompressionsWhenNeeded } from '#protocol/records/compression/compression.js'
+import { compressionTypes } from '#protocol/records/compression/compression.js'
+import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
 import { checkProduceRecords, newValidatedBatch, validateBatch, validateRecords } from '#protocol/records/validate.js'
 import { DEFAULT_POLICY } from '../../support/fixtures/append-policy.js'
 import { measure } from './measure.js'
@@ -23,7 +23,7 @@ function lines(bytes: number): Buffer {
   return Buffer.from(text.slice(0, bytes))
 }
 
-loadCompressionsWhenNeeded(path => readFileSync(path), process.versions)
+enableKeptDecoders(process.versions)
 console.log(`node ${process.version}`)
 const into = newValidatedBatch()
 for (const [count, size] of [

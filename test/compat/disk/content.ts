@@ -6,7 +6,7 @@ import { InitProducerId } from '#protocol/messages/init-producer-id.js'
 import { OffsetCommit } from '#protocol/messages/offset-commit.js'
 import { OffsetFetch } from '#protocol/messages/offset-fetch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { type CompressionType, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { type CompressionType, compressionTypes } from '#protocol/records/compression/compression.js'
 import type { Peer } from '#src/peers/peer.js'
 import { fetchUnlessAtEnd, produceBatch, recordsFrom } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
@@ -56,7 +56,6 @@ export async function prepare(peer: Peer): Promise<void> {
 
 /** Writes batches with every codec and an idempotent producer, and remembers the offset of each record. */
 export async function write(peer: Peer, mark: string, written: readonly Written[]): Promise<void> {
-  for (const type of compressionTypes) await loadCompression(type)
   for (let partition = 0; partition < PARTITIONS; partition++) {
     const request = { transactionalId: null, transactionTimeoutMs: 60_000 }
     const producer = await retry('InitProducerId', () => peer.send(InitProducerId, 4, request))

@@ -130,7 +130,7 @@ async function mounted(docker: Docker, folder: string): Promise<void> {
         await eventually(() => docker.docker(['exec', name, 'ottla', 'health']))
         const log = await docker.docker(['logs', name])
         assert.match(log, expected)
-        assert.doesNotMatch(log, /without native code/)
+        assert.doesNotMatch(log, /only processes of Ottla respect the locks/)
         const identity = await docker.docker([
           'exec',
           name,

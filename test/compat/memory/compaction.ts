@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { fetchUnlessAtEnd, produceBatch } from '../../support/clients/partition-requests.js'
 import { connectTo } from '../../support/cluster-client.js'
 import { newTopic } from '../../support/fixtures/new-topics.js'
@@ -23,7 +23,6 @@ export async function compactLargeBatches(port: number): Promise<void> {
  * each batch without its first record.
  */
 async function compactBatches(port: number, compression: CompressionType, batches: number) {
-  await loadCompression(compression)
   const address = `localhost:${port}`
   const place = [`compacted-${compression}-${batches}`, 0] as const
   await createTopicAt(address, newTopic(place[0], 1, 1, COMPACTED))

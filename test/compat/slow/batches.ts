@@ -1,6 +1,5 @@
 /** One Produce request that takes a node about a second of CPU time. */
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { SeededRandom } from '../../support/random.js'
 import { observe, prepareBystanders } from './bystanders.js'
 import { SlowCluster } from './cluster.js'
@@ -14,8 +13,7 @@ const WORKS = [
 ]
 
 /** A gzip batch of JSON events with so many compressed bytes. */
-async function gzipBatch(bytes: number): Promise<Buffer> {
-  await loadCompression('gzip')
+function gzipBatch(bytes: number): Buffer {
   const random = new SeededRandom(1)
   const event = (): NewRecord => {
     const value = JSON.stringify({
@@ -40,7 +38,7 @@ export const largeBatches: Case = {
   run: (subject, runs, report) =>
     SlowCluster.run(subject, { name: 'batches', directories: ['fast'] }, async cluster => {
       const victim = await cluster.quorumLeader()
-      const batch = await gzipBatch(BATCH_BYTES)
+      const batch = gzipBatch(BATCH_BYTES)
       await prepareBystanders(cluster)
       for (const { name, batches, configs } of WORKS) {
         const replicas = range(batches).map(() => [victim.id])

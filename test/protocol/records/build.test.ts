@@ -9,12 +9,10 @@ import {
   varintBytes,
   writeVarint,
 } from '#protocol/records/build.js'
-import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { describeBatch, openRecords, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { readRecord, recordCursor } from '#protocol/records/record.js'
 import { SeededRandom } from '../../support/random.js'
-
-await loadCompression('zstd')
 
 function randomBytes(random: SeededRandom): Buffer | null {
   const kind = random.below(8)

@@ -3,12 +3,8 @@ import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import * as batch from '#protocol/records/batch.js'
 import { type BatchOptions, buildBatch, type NewRecord, writeVarint } from '#protocol/records/build.js'
-import {
-  type CompressionType,
-  compress,
-  compressionCodeOf,
-  loadCompression,
-} from '#protocol/records/compression/compression.js'
+import { type CompressionType, compress, compressionCodeOf } from '#protocol/records/compression/compression.js'
+import { withWindow, zstdFrames } from '#protocol/records/compression/zstd-frames.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { InvalidRecordError, type InvalidRecordKind, LargeBatchError } from '#protocol/records/error.js'
 import { completeJob, jobSteps } from '#protocol/records/jobs.js'
@@ -29,8 +25,6 @@ import { readJsonLines } from '../../support/fixtures/json-lines.js'
 import { heapTest, liveMemory } from '../../support/heap.js'
 import { damaged, SeededRandom, testSeed } from '../../support/random.js'
 import { startValidationThread } from '../../support/system/validation-pools.js'
-
-await loadCompression('zstd')
 
 const now = 1_700_000_000_000
 
@@ -671,4 +665,16 @@ test('a thread summarizes batches that are too large for the event loop, up to 4
   assert.throws(() => append(large, { isOnLoop: true }), LargeBatchError)
   const kinds = await compareWithThread(t, [['noise', large]])
   assert.deepEqual(kinds, ['INVALID_RECORD', 'MESSAGE_TOO_LARGE', 'accepted'])
+})
+
+test('a zstd window above 128 MiB is refused as in Kafka, but a stored batch with it is read', () => {
+  const [frame] = zstdFrames(compress('zstd', Buffer.from(sound)))
+  const batchWith = (windowBytes: number) =>
+    around(sound, 3, 'zstd', () => Buffer.from(withWindow(frame!, windowBytes)))
+  assert.equal(append(batchWith(2 ** 27)).isRewritten, false)
+
+  const bytes = batchWith(2 ** 28)
+  assert.equal(refusal(() => append(bytes)).kind, 'UNKNOWN_SERVER_ERROR')
+  assert.equal(refusal(() => [...checkInPieces(bytes, 0, DEFAULT_POLICY, context)]).kind, 'UNKNOWN_SERVER_ERROR')
+  assert.equal([...readRecords(bytes, 0)].length, 3)
 })

@@ -1,4 +1,3 @@
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { EPISODES, Operator } from './operator.js'
 import { drawHabits, HABITS, isHabit } from './source/habits.js'
 import { BackupWorld } from './world.js'
@@ -19,8 +18,6 @@ interface RunOptions {
 
 /** Only one seed may run at a time, because it replaces the clock of the process. */
 export async function runSeed(seed: number, { episode, echo = null }: RunOptions = {}): Promise<BackupWorld> {
-  // A backup loads this codec, which takes real time only once.
-  await loadCompression('zstd').catch(() => {})
   const world = new BackupWorld(seed)
   world.scheduler.echo = echo
   const operator = new Operator(world, drawHabits(seed, episode))

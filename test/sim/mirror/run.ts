@@ -1,4 +1,3 @@
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { compressWithoutThreads } from '../backup/world.js'
 import { Violation } from '../checkers/history.js'
 import { runWorld } from '../life-cycle.js'
@@ -28,8 +27,6 @@ interface RunOptions {
 /** Only one seed may run at a time, because it replaces the clock of the process. */
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<World> {
   const { episode = drawEpisode(seed), echo = null, debug = false } = options
-  // A mirror loads this codec, which takes real time only once.
-  await loadCompression('zstd').catch(() => {})
   if (episode === 'stages') await prepareStagedMove()
   const world = new MirrorWorld(seed, debug, episode)
   world.target.scheduler.echo = echo

@@ -10,7 +10,6 @@ import {
   recordsCount,
 } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker, coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import type { ShardKind } from '#src/coordinator/shard.js'
 import {
@@ -573,8 +572,6 @@ test('only a few partitions are loaded at the same time', async () => {
 })
 
 test('batches can be compressed', async () => {
-  // Loading the codec takes as long as it takes.
-  await loadCompression('zstd')
   const { clock, runtime, log } = leading(new MemoryLog(), { compression: 'zstd' })
   void runtime.submit(0, { put: ['a'.repeat(1000)] })
   await clock.settle()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compress, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { compress, compressionTypes } from '#protocol/records/compression/compression.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { ClientTelemetry, INSTANCES_MAX } from '#src/telemetry/client-telemetry.js'
 import { keepingLogger } from '../../support/quiet-logger.js'
@@ -92,7 +92,6 @@ test('an instance stays with its first connection, and may ask again when that h
 test('every compression is read, up to the limit', async () => {
   const { subscribe, seriesCount } = start()
   for (const [compressionType, type] of compressionTypes.entries()) {
-    await loadCompression(type)
     const push = async (metrics: Buffer) => (await subscribe()).push({ compressionType, metrics })
     await push(compress(type, metricsData([{ name: 'a', value: 1 }])))
     const large = compress(type, metricsData([{ name: 'a'.repeat(1000), value: 1 }]))

@@ -69,7 +69,7 @@ for (const isCompressed of [false, true]) {
   const form = isCompressed ? 'compressed' : 'plain'
   test(`if the leader may not have the end of the segment, its batches are replayed (${form})`, async t => {
     const { find, bucket, segments } = await remoteLog(t)
-    if (isCompressed) for (const segment of segments) await compressSegment(bucket, segment, 300_000)
+    if (isCompressed) for (const segment of segments) compressSegment(bucket, segment, 300_000)
     assert.equal(await find(6, 0, 7), 'at 6, epochs 0@0, open 0,1,2,3,4,5')
     assert.equal(await find(9, 0, 20), 'at 9, epochs 0@0, open 0,1,2,3,4,5,6,7,8')
     assert.equal(await find(10, 0, 20), 'at 10, epochs 0@0, open 0,2,3,4,5,6,7,8')

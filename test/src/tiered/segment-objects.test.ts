@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
-import { compress, loadCompression } from '#protocol/records/compression/compression.js'
+import { compress } from '#protocol/records/compression/compression.js'
 import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { openLogObject } from '#src/tiered/objects/log-object.js'
 import { decodeManifest, encodeManifest } from '#src/tiered/objects/manifest.js'
@@ -117,7 +117,6 @@ test('a manifest that cannot be right is refused with the name of its field', ()
 const runJob: RunBatchJob = job => completeJob(job, async (each, isHuge) => jobSteps(each, isHuge).next().value!)
 
 async function compressedLog(transformedChunks: string, originalChunkSize: number, originalFileSize: number) {
-  await loadCompression('zstd')
   const chunkIndex = { type: 'variable', originalChunkSize, originalFileSize, transformedChunks }
   const manifest = { ...JSON.parse(changed('', '').toString()), compression: true, chunkIndex }
   const store = new MemoryStore()

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
 import { buildBatch, type NewRecord } from '#protocol/records/build.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { type CompactionOptions, compact, UncleanableError } from '#storage/compaction/compaction.js'
 import { planCompaction } from '#storage/compaction/compaction-plan.js'
@@ -13,8 +13,6 @@ import { heapTest, liveMemory } from '../../support/heap.js'
 import { SeededRandom } from '../../support/random.js'
 import { checkLog } from '../check.js'
 import { append, records, rig, startMs } from '../support.js'
-
-await loadCompression('zstd')
 
 const MIB = 1024 * 1024
 

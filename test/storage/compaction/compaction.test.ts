@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as batch from '#protocol/records/batch.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { completeJob, jobSteps, type RunBatchJob } from '#protocol/records/jobs.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { compact, UncleanableError } from '#storage/compaction/compaction.js'
@@ -17,8 +17,6 @@ import { checkLog } from '../check.js'
 import { compactionDirectory } from '../fixtures.js'
 import { inTransaction } from '../log/support.js'
 import { append, batchOf, configOf, faultStep, marker, names, type Rig, records, rig, startMs } from '../support.js'
-
-await loadCompression('zstd')
 
 const compacted: Partial<LogConfig> = {
   segmentBytes: 900,

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import type { RunBatchJob } from '#protocol/records/jobs.js'
 import type { PartitionLog } from '#storage/log/log.js'
@@ -12,8 +11,6 @@ import { heapTest, liveMemory } from '../../support/heap.js'
 import { append, batchOf, put, rig, startMs } from '../support.js'
 import type { Watched } from './support.js'
 import { diskError, offline, reopened, segmentsOf, watched } from './support.js'
-
-await loadCompression('zstd')
 
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Produce } from '#protocol/messages/produce.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { hasRoomForWebAssembly } from '#storage/system/node-limits.js'
 import { BUILT_OTTLA } from '../../harness/node.js'
 import { freePort } from '../../harness/ports.js'
@@ -54,7 +54,6 @@ test('under ulimit -v, a node takes small and huge batches of each codec', { ski
   const limit = '-v 1900000'
   const { node, address } = await startUnder(t, limit)
   await createLedTopic(address, 'events', 1)
-  await loadCompression('zstd')
   for (const compression of ['gzip', 'zstd', 'lz4', 'snappy'] as const) {
     const megabytes = compression === 'snappy' ? 15 : 30
     for (const values of [[Buffer.alloc(9000, 'small')], Array(megabytes).fill(Buffer.alloc(1_000_000))]) {

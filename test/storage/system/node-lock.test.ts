@@ -3,7 +3,6 @@ import { spawnSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { crcPackageVersions } from '#protocol/records/checksum/crc32c.js'
 import { noteFallback, takeFallbackNotes } from '#protocol/records/native-package.js'
 import { loadFileLocks, lockFile, lockPackageVersions, requireFileLocks } from '#storage/system/node-lock.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
@@ -21,27 +20,25 @@ function installed(version: string) {
   return found
 }
 
-test('the native lock package is loaded only in tested versions that run on this Node-API version', () => {
-  for (const [version, nodeApiVersion, isLoaded] of [
-    ['1.5.1', 9, true],
-    ['1.6.0', 9, false],
-    ['1.6.0', 10, true],
-    ['1.7.0', 10, false],
-    ['2.0.0', 11, false],
+test('the native lock package is loaded only in tested versions', () => {
+  for (const [version, isLoaded] of [
+    ['1.5.1', true],
+    ['1.6.0', true],
+    ['1.7.0', false],
+    ['2.0.0', false],
   ] as const) {
     const found = installed(version)
-    const load = () => requireFileLocks(found.require, nodeApiVersion)
+    const load = () => requireFileLocks(found.require)
     if (isLoaded) load()
     else assert.throws(load, new RegExp(`fs-native-extensions ${version} is not a tested version`))
-    assert.equal(found.loads, isLoaded ? 1 : 0, `${version} with Node-API ${nodeApiVersion}`)
+    assert.equal(found.loads, isLoaded ? 1 : 0, version)
   }
 })
 
 test('package.json asks for tested versions of native packages', () => {
   const manifest = JSON.parse(readFileSync('package.json', 'utf8'))
   const versions = { ...manifest.dependencies, ...manifest.optionalDependencies }
-  assert.ok(versions['fs-native-extensions'] in lockPackageVersions)
-  assert.ok(crcPackageVersions.includes(versions['@node-rs/crc32']))
+  assert.ok(lockPackageVersions.includes(versions['fs-native-extensions']))
 })
 
 test('locks with and without the native package exclude each other', () => {
@@ -83,7 +80,7 @@ test('a broker without native packages runs and says so once at debug level', ()
     import Module from 'node:module'
     const resolve = Module._resolveFilename
     Module._resolveFilename = function (id, ...rest) {
-      if (/^(fs-native-extensions|@node-rs)/.test(id)) throw new Error('not installed: ' + id)
+      if (id.startsWith('fs-native-extensions')) throw new Error('not installed: ' + id)
       return resolve.call(this, id, ...rest)
     }
     const { startBroker } = await import(${JSON.stringify(start)})
@@ -97,7 +94,6 @@ test('a broker without native packages runs and says so once at debug level', ()
   const run = spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8', timeout: 60_000 })
   assert.equal(run.status, 0, run.stderr)
   assert.deepEqual(run.stdout.trim().split('\n'), [
-    'checksums are computed without native code: not installed: @node-rs/crc32/package.json',
     'only processes of Ottla respect the locks of log directories: not installed: fs-native-extensions/package',
   ])
 })

@@ -1,4 +1,3 @@
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { type BatchDescription, describeBatch, readRecords } from '#protocol/records/reader.js'
 import type { Disk } from '#storage/disk.js'
@@ -52,7 +51,7 @@ export class EntryReader {
     this.#isolation = isolation
   }
 
-  async *batches(entries: readonly SetAsideEntry[]): AsyncGenerator<Iterable<PlacedRecord>> {
+  *batches(entries: readonly SetAsideEntry[]): Generator<Iterable<PlacedRecord>> {
     const ordered = entries.toSorted(
       (a, b) => a.partition - b.partition || a.startOffset - b.startOffset || a.timeMs - b.timeMs,
     )
@@ -61,13 +60,12 @@ export class EntryReader {
     for (const ofLog of logs.values()) yield* this.#visibleBatches(ofLog)
   }
 
-  async *#visibleBatches(entries: readonly SetAsideEntry[]): AsyncGenerator<Iterable<PlacedRecord>> {
+  *#visibleBatches(entries: readonly SetAsideEntry[]): Generator<Iterable<PlacedRecord>> {
     const uncommitted = this.#isolation.uncommitted ? null : this.#findUncommitted(entries)
     const transactions = new TransactionNumbers()
     for (const found of this.#distinctBatches(entries)) {
       const state = uncommitted?.get(transactions.next(found))
       if (found.batch.isControl) continue
-      await loadCompression(found.batch.compressionType)
       if (state === undefined || (state === 'open' && this.#isolation.open)) yield placedRecords(found)
       else for (const _ of placedRecords(found)) this.leftOut[state]++
     }

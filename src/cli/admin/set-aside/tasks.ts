@@ -46,7 +46,7 @@ export async function exportRecords({ terminal }: AdminSession, options: Options
   const reader = new EntryReader(disk, options)
   const printer = new RecordPrinter(terminal, { json: true })
   let count = 0
-  for await (const records of reader.batches(entries)) {
+  for (const records of reader.batches(entries)) {
     for (const record of records) {
       printer.add(record, null)
       count++

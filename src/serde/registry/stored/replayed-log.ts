@@ -83,7 +83,7 @@ export class ReplayedLog<S extends ReplayedState> {
         yield
       }
     } catch (error) {
-      // If the compression codec is still loading, the batch is not damaged. Throw, so that it is read again.
+      // A batch with an unknown compression type is not damaged: a later version may read it. So do not skip it.
       if (!(error instanceof InvalidRecordError) || error.kind === 'UNSUPPORTED_COMPRESSION_TYPE') throw error
       this.#warn(next, error.message)
       // Each lost record may have used a schema id in any context. Skip that many ids, so that none is assigned twice.

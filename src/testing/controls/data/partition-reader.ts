@@ -1,4 +1,3 @@
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { yieldToOthers } from '../../../base/concurrency.js'
 import { fetchedBatches, type LeaderFetch } from '../../../kafka-client/leader-requests.js'
@@ -40,12 +39,11 @@ export class PartitionReader {
     }
   }
 
-  async *#batchesOf({ records: bytes, abortedTransactions }: LeaderFetch): AsyncGenerator<StoredRecord[]> {
+  *#batchesOf({ records: bytes, abortedTransactions }: LeaderFetch): Generator<StoredRecord[]> {
     for (const { position, batch, isVisible } of fetchedBatches(bytes, abortedTransactions)) {
       const from = this.#offset
       this.#offset = Math.max(from, batch.lastOffset + 1)
       if (!isVisible) continue
-      await loadCompression(batch.compressionType)
       const records = [...readRecords(bytes, position)].filter(({ offset }) => offset >= from)
       if (records.length > 0) yield records
     }

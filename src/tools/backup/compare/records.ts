@@ -32,7 +32,7 @@ export async function compareRecords(
   for await (const { topic, partition, bytes } of readBatches(store, { ...manifest, topics }, signal)) {
     const log = logs.get(nameOf({ topic: topic.name, partition }))?.log
     if (log === undefined) continue
-    await entryOf(context.schemaIds, topic.name, () => new SchemaIdSampler()).add(bytes)
+    entryOf(context.schemaIds, topic.name, () => new SchemaIdSampler()).add(bytes)
     log.parts.original.fetchBytes = Math.max(bytes.length, readAheadBytes)
     await log.attempt(() => log.compare(bytes))
     log.parts.original.keepAtMost(readAheadBytes)

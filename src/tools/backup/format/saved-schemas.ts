@@ -1,6 +1,5 @@
 /** Finds and reads the schemas in a backup. */
 import { batchPositions } from '#protocol/records/batch.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
@@ -52,9 +51,7 @@ export async function visitRecords(
     const { startOffset, endOffset } = topic.partitions[partition]!
     try {
       for (const at of batchPositions(bytes)) {
-        const { isControl, compressionType } = describeBatch(bytes, at)
-        if (isControl) continue
-        await loadCompression(compressionType)
+        if (describeBatch(bytes, at).isControl) continue
         for (const record of readRecords(bytes, at))
           if (record.offset >= startOffset && record.offset < endOffset) visit(record)
       }

@@ -92,12 +92,9 @@ export class Copier {
   async dropCompacted(logs: readonly SavedLog[], readSaved: ReadSaved): Promise<void> {
     const { partitions, report } = this.#parts
     const isIntact = (log: SavedLog) => log.isDone && partitions.isUsable(log) && log.unread === null
-    const readAgain = async (some: readonly SavedLog[], onBatches?: (log: SavedLog, bytes: Uint8Array) => unknown) => {
+    const readAgain = async (some: readonly SavedLog[], onBatches?: (log: SavedLog, bytes: Uint8Array) => void) => {
       const originals = new Map(some.map(log => [newReading(log), log]))
-      await this.#read(
-        [...originals.keys()],
-        async (one, { bytes }) => void (await onBatches?.(originals.get(one)!, bytes)),
-      )
+      await this.#read([...originals.keys()], async (one, { bytes }) => onBatches?.(originals.get(one)!, bytes))
       return [...originals].flatMap(([reading, log]) => {
         // After a leader change or a truncation, the next backup must first compare the histories, to notice a loss.
         const isComparable = isIntact(reading) && reading.sampleCount > 0 && reading.leaderEpoch === log.leaderEpoch
@@ -260,7 +257,7 @@ export class Copier {
       next = this.#fetch(queue)
       for (const [log, one] of taken) {
         if (log.topic === OFFSETS_TOPIC) continue
-        await log.schemaIds.add(one.bytes)
+        log.schemaIds.add(one.bytes)
         await store(log, one)
       }
       if (taken.length > 0) recycleFrame(taken[0]![1].bytes)

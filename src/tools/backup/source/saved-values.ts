@@ -5,10 +5,8 @@
  */
 import { createHash } from 'node:crypto'
 import * as batch from '#protocol/records/batch.js'
-import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { legacyCompressionType } from '#protocol/records/legacy.js'
 import { readRecords } from '#protocol/records/reader.js'
 import { entryOf } from '../../../base/lists.js'
 import type { SavedLog } from '../../transfer/source/saved-log.js'
@@ -26,7 +24,7 @@ export async function readSavedValues(logs: readonly SavedLog[], read: ReadSaved
   const byId = new Map([...values].map(([log, one]) => [log.id, one]))
   try {
     for await (const { chunk, bytes } of read(new Set(logs.map(({ topic }) => topic))))
-      await byId.get(chunk.log)?.addSaved(bytes)
+      byId.get(chunk.log)?.addSaved(bytes)
   } catch (error) {
     if (!isDamage(error)) throw error
     values.clear()
@@ -57,7 +55,7 @@ class SavedValues {
   }
 
   /** Call this with the saved batches, in order. */
-  async addSaved(bytes: Uint8Array): Promise<void> {
+  addSaved(bytes: Uint8Array): void {
     for (const at of batch.batchPositions(bytes)) {
       const isTransactional = batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isTransactional(bytes, at)
       const producerId = isTransactional ? batch.producerId(bytes, at) : null
@@ -67,7 +65,7 @@ class SavedValues {
         continue
       }
       const changes = producerId === null ? [] : entryOf(this.#open, producerId, () => [])
-      for (const { key, value, offset } of await recordsAt(bytes, at)) {
+      for (const { key, value, offset } of recordsAt(bytes, at)) {
         if (key !== null && offset >= this.#startOffset) changes.push([hashOf(key), value === null ? null : offset])
       }
       if (producerId === null) this.#apply(changes)
@@ -75,9 +73,9 @@ class SavedValues {
   }
 
   /** Call this with the source's batches, after all saved ones. */
-  async addSource(bytes: Uint8Array): Promise<void> {
+  addSource(bytes: Uint8Array): void {
     for (const at of batch.batchPositions(bytes)) {
-      for (const { key, offset } of await recordsAt(bytes, at)) {
+      for (const { key, offset } of recordsAt(bytes, at)) {
         const hash = key === null ? -1 : hashOf(key)
         if (offset >= (this.#offsets.get(hash) ?? Infinity)) this.#offsets.delete(hash)
       }
@@ -93,13 +91,9 @@ class SavedValues {
 }
 
 /** Returns no records for a batch that cannot be decoded. That must not fail a backup, which copies it unchanged. */
-async function recordsAt(bytes: Uint8Array, at: number) {
-  const isCurrent = batch.magic(bytes, at) === batch.CURRENT_MAGIC
-  if (isCurrent && batch.isControl(bytes, at)) return []
+function recordsAt(bytes: Uint8Array, at: number) {
+  if (batch.magic(bytes, at) === batch.CURRENT_MAGIC && batch.isControl(bytes, at)) return []
   try {
-    await loadCompression(
-      isCurrent ? compressionTypeOf(batch.compressionCode(bytes, at)) : legacyCompressionType(bytes, at),
-    )
     return [...readRecords(bytes, at)]
   } catch (error) {
     if (error instanceof InvalidRecordError) return []

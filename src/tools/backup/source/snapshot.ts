@@ -14,7 +14,6 @@
  * Group offsets match the saved transactions if we replay `__consumer_offsets` up to the cut. If we cannot read that
  * topic, they match only if no transaction has committed offsets during the attempt. See `#isUndisturbed`.
  */
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { unique } from '../../../base/lists.js'
 import { SCHEMAS_TOPIC } from '../../../kafka-client/admin/topics.js'
 import { Failure } from '../../../kafka-client/failure.js'
@@ -215,9 +214,6 @@ export class SourceSnapshotter {
     const { partitions } = this.#parts
     const logs = await partitions.offsetLogs()
     if (logs === null || logs.some(({ leader }) => leader === null)) return null
-    // `__consumer_offsets` may have zstd batches. If zstd cannot be loaded, carry on: at worst, the backup reports that
-    // its group offsets may not match its transactions exactly.
-    await loadCompression('zstd').catch(() => {})
     const stable = await partitions.offsets(logs, LATEST, true)
     let count = 0
     for (const [log, end] of await partitions.offsets(logs, LATEST)) {

@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { allFinished, mapConcurrently } from '../../../base/concurrency.js'
 import { sum } from '../../../base/lists.js'
 import { OFFSETS_TOPIC } from '../../../controller/internal-topics.js'
@@ -76,10 +75,7 @@ export class GroupReading {
     for (let behind = this.#behind; behind.length > 0; behind = this.#behind) {
       await allFinished(byLeader(behind).map(led => this.#fetch(led)))
     }
-    if (this.#commits.isReadable) return
-    this.logs = []
-    // The batches may need zstd, which takes too much memory to load without a reason.
-    await loadCompression('zstd').catch(() => {})
+    if (!this.#commits.isReadable) this.logs = []
   }
 
   groups(late: ReadonlySet<TxnPart>): SavedGroup[] {

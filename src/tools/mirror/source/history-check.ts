@@ -87,7 +87,7 @@ async function readLastBatch({ client, signal }: MirrorTarget, log: SourceLog): 
   // The state lists no schema ids, but that does not prove that the copied records have none.
   const from = Math.max(copy.startOffset, copy.endOffset - SAMPLED_OFFSETS)
   const tail = await batchFetcher(client, copy, SAMPLED_BYTES, signal)(from).catch(nullIfFailure)
-  if (tail !== null) await log.sampleSchemaIds(tail)
+  if (tail !== null) log.sampleSchemaIds(tail)
 }
 
 /**

@@ -214,8 +214,8 @@ export class SourceLog implements TopicPartition {
   }
 
   /** Looks for schema ids in fetched batches. */
-  async sampleSchemaIds(records: Uint8Array): Promise<void> {
-    await this.#schemaIds.add(records)
+  sampleSchemaIds(records: Uint8Array): void {
+    this.#schemaIds.add(records)
     const known = this.#history.schemaIds ?? []
     const { ids } = this.#schemaIds
     if (ids.some(id => !known.includes(id))) this.remember({ schemaIds: joinIds(known, ids) })

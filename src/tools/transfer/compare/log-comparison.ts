@@ -90,7 +90,7 @@ export class LogComparison {
       const limit = Math.min(lastOffsetAt(own, 0) + 1, end)
       const other = await original.peek(limit)
       if (other !== null && isSameBatch(own, other) && this.#isPlain(own, limit)) this.#skipEqual(own, limit)
-      else await this.#merge(await readEntries(own, copy.start, limit), limit)
+      else await this.#merge(readEntries(own, copy.start, limit), limit)
       if (this.isStopped) return
     }
   }
@@ -232,7 +232,7 @@ export class LogComparison {
     if (table.tally('deleted').count > 0) {
       for await (const batches of readCopy()) {
         for (const at of batch.batchPositions(batches)) {
-          for (const entry of await readEntries(batches.subarray(at), copy.start, end)) table.add(entry, 'copy again')
+          for (const entry of readEntries(batches.subarray(at), copy.start, end)) table.add(entry, 'copy again')
         }
       }
       table.endPass()

@@ -1,8 +1,6 @@
 import * as batch from '#protocol/records/batch.js'
-import { compressionTypeOf, loadCompression } from '#protocol/records/compression/compression.js'
 import { readControlMarker } from '#protocol/records/control.js'
 import { foreignProducerIdAt, isFiller, isForeignProducerId } from '#protocol/records/foreign-producers.js'
-import { legacyCompressionType } from '#protocol/records/legacy.js'
 import { describeBatch, readRecords, type StoredRecord } from '#protocol/records/reader.js'
 
 /** Copying changes only the bits of a producer id from here on. */
@@ -32,11 +30,7 @@ export function readProducer(bytes: Uint8Array): number {
 }
 
 /** Decodes a batch's entries with offsets from `start` (inclusive) to `end` (exclusive). */
-export async function readEntries(bytes: Uint8Array, start: number, end: number): Promise<LogEntry[]> {
-  const isCurrent = batch.magic(bytes, 0) === batch.CURRENT_MAGIC
-  await loadCompression(
-    isCurrent ? compressionTypeOf(batch.compressionCode(bytes, 0)) : legacyCompressionType(bytes, 0),
-  )
+export function readEntries(bytes: Uint8Array, start: number, end: number): LogEntry[] {
   const header = describeBatch(bytes, 0)
   const producerId = header.isTransactional ? readProducer(bytes) : null
   const type = header.isControl ? (readControlMarker(bytes, 0)?.type ?? 'UNKNOWN') : null

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { test } from 'node:test'
 import { crc32 } from '#protocol/records/checksum/crc32.js'
 import { crc32c, crc32cMakers } from '#protocol/records/checksum/crc32c.js'
@@ -44,6 +45,21 @@ test('all implementations of CRC-32C agree at every length around their threshol
     assert.deepEqual(new Set(results).size, 1, `length ${length} at ${start}: ${results}`)
     assert.equal(crc32c(bytes, start, start + length), results[0])
   }
+})
+
+test('a runtime without zlib.crc32c computes the same checksum, and says so once', () => {
+  const script = `
+    delete process.getBuiltinModule('node:zlib').crc32c
+    const { crc32c } = await import('#protocol/records/checksum/crc32c.js')
+    const { takeFallbackNotes } = await import('#protocol/records/native-package.js')
+    for (let round = 0; round < 100; round++) crc32c(Buffer.alloc(4000), 0, 4000)
+    const sums = [300, 1000].map(bytes => crc32c(Buffer.alloc(bytes, 'ink'), 0, bytes))
+    console.log(JSON.stringify({ sums, notes: takeFallbackNotes() }))`
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' })
+  assert.deepEqual(JSON.parse(output), {
+    sums: [300, 1000].map(bytes => crc32c(Buffer.alloc(bytes, 'ink'), 0, bytes)),
+    notes: ['checksums are computed without native code: node:zlib has no crc32c'],
+  })
 })
 
 test('CRC-32 is the IEEE one', () => {

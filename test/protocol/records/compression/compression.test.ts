@@ -12,8 +12,6 @@ import {
   compressionTypes,
   decompress,
   decompressTransient,
-  isCompressionLoaded,
-  loadCompression,
 } from '#protocol/records/compression/compression.js'
 import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
@@ -21,7 +19,6 @@ import { writtenByKafka } from '../../../support/compressed-samples.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
 import { SeededRandom } from '../../../support/random.js'
 
-await loadCompression('zstd')
 enableKeptDecoders(process.versions)
 
 const codecs = compressionTypes.filter(type => type !== 'none')
@@ -124,13 +121,6 @@ test('codecs have the codes of the format, and the other codes belong to nobody'
   assert.deepEqual(compressionTypes.map(compressionCodeOf), [0, 1, 2, 3, 4])
   for (const code of [5, 6, 7]) {
     refuses(() => compressionTypeOf(code), 'UNSUPPORTED_COMPRESSION_TYPE', /Unknown compression type id/)
-  }
-})
-
-test('all codecs are there, zstd once it is loaded; loading again is harmless', async () => {
-  for (const type of compressionTypes) {
-    await loadCompression(type)
-    assert.ok(isCompressionLoaded(type))
   }
 })
 
@@ -276,15 +266,13 @@ test('zstd headers that lie are refused before memory is spent on them', () => {
 })
 
 test('without memory for WebAssembly, zstd frames are read, and valid ones are written', async () => {
-  await loadCompression('zstd')
   const plains = [0, 1, 128 * 1024, 300_000].map(length => Buffer.alloc(length, 'the same words'))
   const frames = [...plains.map(plain => Buffer.from(compress('zstd', plain))), ...writtenByKafka('zstd')]
   const expected = frames.map(frame => Buffer.from(decompress('zstd', frame, 1 << 24)))
   const script = `
     import { readFileSync } from 'node:fs'
     WebAssembly.Instance = function () { throw new RangeError('Out of memory') }
-    const { compress, decompress, loadCompression } = await import('#protocol/records/compression/compression.js')
-    await loadCompression('zstd')
+    const { compress, decompress } = await import('#protocol/records/compression/compression.js')
     const rewrite = hex => {
       try {
         return Buffer.from(compress('zstd', decompress('zstd', Buffer.from(hex, 'hex'), 1 << 24))).toString('hex')

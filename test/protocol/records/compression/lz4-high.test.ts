@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { decompressFrameSync } from 'lz4-napi'
-import { compress, decompress, loadCompression } from '#protocol/records/compression/compression.js'
+import { compress, decompress } from '#protocol/records/compression/compression.js'
 import { SeededRandom } from '../../../support/random.js'
 
 /** Words of a small vocabulary, some far more frequent than others, as in logs and documents. */
@@ -38,7 +38,6 @@ test('LZ4 levels compress about as well as in Kafka, into frames that Kafka can 
 })
 
 test('levels of gzip and zstd compress about as well as in Kafka', async () => {
-  await loadCompression('zstd')
   const plain = text(600_000)
   const sizes = { gzip: { 1: 278_425, 6: 251_407, 9: 250_735 }, zstd: { 1: 253_191, 3: 210_199, 9: 207_318 } }
   for (const type of ['gzip', 'zstd'] as const) {

@@ -1,18 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { inflateRawSync } from 'node:zlib'
-import {
-  type CompressionType,
-  compressionTypes,
-  decompress,
-  loadCompression,
-} from '#protocol/records/compression/compression.js'
-import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
+import { type CompressionType, compressionTypes, decompress } from '#protocol/records/compression/compression.js'
 import { COMPRESSED_PIECE_BYTES_MAX, compressInPieces } from '#protocol/records/compression/piece-compressor.js'
-import { zstdFrames } from '#protocol/records/compression/zstd.js'
+import { zstdFrames } from '#protocol/records/compression/zstd-frames.js'
 import { SeededRandom } from '../../../support/random.js'
-
-await loadCompression('zstd')
 
 const random = new SeededRandom(14)
 const pieces = [131_071, COMPRESSED_PIECE_BYTES_MAX, 1, 70_000].flatMap(bytes => [
@@ -37,12 +29,6 @@ test('gzip pieces are one member, because some clients read only the first', () 
   assert.ok(inflateRawSync(compressed('gzip').subarray(10)).equals(plain))
 })
 
-test('zstd pieces are one frame, also on a runtime without zstd streams', t => {
-  t.after(() => enableKeptDecoders(process.versions))
-  for (const versions of [process.versions, { bun: '1' }]) {
-    enableKeptDecoders(versions)
-    const bytes = compressed('zstd')
-    assert.equal([...zstdFrames(bytes)].length, 1)
-    assert.ok(decompress('zstd', bytes, plain.length).equals(plain))
-  }
+test('zstd pieces are one frame', () => {
+  assert.equal([...zstdFrames(compressed('zstd'))].length, 1)
 })

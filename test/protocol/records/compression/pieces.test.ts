@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { constants, gzipSync } from 'node:zlib'
-import { type CompressionType, compress, loadCompression } from '#protocol/records/compression/compression.js'
-import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
+import { type CompressionType, compress } from '#protocol/records/compression/compression.js'
 import { decompressInPieces } from '#protocol/records/compression/pieces.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
 import { heapTest, liveMemory } from '../../../support/heap.js'
 import { SeededRandom } from '../../../support/random.js'
-
-await loadCompression('zstd')
 
 const codecs = ['gzip', 'snappy', 'lz4', 'zstd'] as const
 
@@ -66,17 +63,13 @@ for (const type of codecs) {
   })
 }
 
-for (const [decoder, versions] of Object.entries({ native: {}, portable: { bun: '1' } })) {
-  test(`the ${decoder} zstd decoder reads several frames, and refuses an incomplete one`, t => {
-    enableKeptDecoders(versions)
-    t.after(() => enableKeptDecoders(process.versions))
-    const plains = [Buffer.alloc(256 * 1024, 'whole pieces'), ...samples(new SeededRandom(13))]
-    const skippable = Buffer.from('502a4d1802000000abcd', 'hex')
-    const frames = Buffer.concat(plains.flatMap(plain => [skippable, compress('zstd', plain)]))
-    assert.ok(joined('zstd', frames).equals(Buffer.concat(plains)))
-    assert.throws(() => joined('zstd', frames.subarray(0, -1)), { kind: 'CORRUPT_MESSAGE' })
-  })
-}
+test('several zstd frames are read, and an incomplete one is refused', () => {
+  const plains = [Buffer.alloc(256 * 1024, 'whole pieces'), ...samples(new SeededRandom(13))]
+  const skippable = Buffer.from('502a4d1802000000abcd', 'hex')
+  const frames = Buffer.concat(plains.flatMap(plain => [skippable, compress('zstd', plain)]))
+  assert.ok(joined('zstd', frames).equals(Buffer.concat(plains)))
+  assert.throws(() => joined('zstd', frames.subarray(0, -1)), { kind: 'CORRUPT_MESSAGE' })
+})
 
 test('gzip members of every kind of block are read, one after the other', () => {
   const plain = Buffer.from('some text, some more text, and some text again '.repeat(4000))

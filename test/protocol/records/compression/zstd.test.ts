@@ -1,29 +1,54 @@
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import {
-  areCompressionsAtHand,
-  compress,
-  decompress,
-  isCompressionLoaded,
-  loadCompression,
-  loadCompressionsWhenNeeded,
-} from '#protocol/records/compression/compression.js'
+import { decompress, decompressTransient } from '#protocol/records/compression/compression.js'
+import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.js'
+import { decompressInPieces } from '#protocol/records/compression/pieces.js'
+import { withWindow, zstdFrames } from '#protocol/records/compression/zstd-frames.js'
+import { InvalidRecordError } from '#protocol/records/error.js'
+import { oddZstdFrames } from '../../../support/odd-zstd-frames.js'
 
-// Of this file alone: the codec belongs to the process.
-test('zstd is loaded by the first batch that needs it, without waiting for anything', async () => {
-  let reads = 0
-  loadCompressionsWhenNeeded(path => {
-    reads++
-    return readFileSync(path)
-  }, process.versions)
-  assert.equal(areCompressionsAtHand(), true)
-  assert.equal(reads, 0)
-  const plain = Buffer.from('a record, '.repeat(1000))
-  const deflated = compress('zstd', plain)
-  assert.ok(deflated.length < 100)
-  assert.deepEqual(decompress('zstd', deflated, plain.length), plain)
-  assert.equal(isCompressionLoaded('zstd'), true)
-  await loadCompression('zstd')
-  assert.equal(reads, 1)
+const generous = 1 << 24
+
+/** The joined pieces; null if the data is refused as corrupt. */
+function resultOf(pieces: () => Iterable<Uint8Array>): Buffer | null {
+  try {
+    return Buffer.concat(Array.from(pieces(), piece => Buffer.from(piece)))
+  } catch (error) {
+    if (error instanceof InvalidRecordError && error.kind === 'CORRUPT_MESSAGE') return null
+    throw error
+  }
+}
+
+for (const { about, bytes, plain, isValidInKafka } of oddZstdFrames) {
+  const produced = isValidInKafka ? plain : null
+  const verdict = plain === null ? 'refused' : isValidInKafka ? 'accepted' : 'refused from a producer, but read'
+
+  test(`zstd data with ${about} is ${verdict}`, () => {
+    for (const versions of [{ node: '99.0.0' }, process.versions]) {
+      enableKeptDecoders(versions)
+      const results = {
+        read: resultOf(() => [decompress('zstd', bytes, generous)]),
+        readInPieces: resultOf(() => decompressInPieces('zstd', bytes)),
+        produced: resultOf(() => [decompressTransient('zstd', bytes, generous)]),
+        producedInPieces: resultOf(() => decompressInPieces('zstd', bytes, true)),
+      }
+      assert.deepEqual(results, { read: plain, readInPieces: plain, produced, producedInPieces: produced })
+    }
+  })
+}
+
+test('a replaced window is a power of two from 128 KiB to 1 GiB', () => {
+  const [frame] = zstdFrames(oddZstdFrames[0]!.bytes)
+  const windowFor = (bytes: number) => zstdFrames(withWindow(frame!, bytes)).next().value!.windowBytes
+  assert.deepEqual([0, 2 ** 20, 2 ** 20 + 1, Infinity].map(windowFor), [2 ** 17, 2 ** 20, 2 ** 21, 2 ** 30])
+})
+
+test('a bomb with a window of 1 GiB is refused at the limit of the caller', () => {
+  const runsOf128KiB = `${'02001061'.repeat(8000)}03001061`
+  const bomb = Buffer.from(`28b52ffd00a0${runsOf128KiB}`, 'hex')
+  const before = process.memoryUsage.rss()
+  for (const inflate of [decompress, decompressTransient]) {
+    assert.throws(() => inflate('zstd', bomb, 1_000_000), { kind: 'MESSAGE_TOO_LARGE' })
+  }
+  assert.ok(process.memoryUsage.rss() - before < 64 * 1024 * 1024)
 })

@@ -13,7 +13,7 @@ test('a package that declares no license fails the build', t => {
 
 test('the installed packages include those of every platform', () => {
   const names = findInstalledPackages().map(({ name }) => name)
-  for (const name of ['@node-rs/crc32', '@node-rs/crc32-darwin-arm64', '@node-rs/crc32-win32-x64-msvc']) {
+  for (const name of ['fs-native-extensions', '@koromix/koffi-linux-arm64', '@koromix/koffi-linux-x64']) {
     assert.ok(names.includes(name), name)
   }
 })

@@ -5,15 +5,13 @@ import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { BATCH_HEADER_BYTES, stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { type CompressionType, loadCompression } from '#protocol/records/compression/compression.js'
+import type { CompressionType } from '#protocol/records/compression/compression.js'
 import { describeBatch } from '#protocol/records/reader.js'
 import { embeddedPorts } from '#src/testing/node-ports.js'
 import { askAddress } from '../../../support/cluster-client.js'
 import { startBrokerFor } from '../../../support/system/started-nodes.js'
 import { VirtualClock } from '../../../support/virtual-clock.js'
 import { batchOf, produceRequest, produceTo, replicaSetting, settingWithTopic } from '../../handlers/replica-support.js'
-
-await loadCompression('zstd')
 
 const MIB = 1024 * 1024
 const MAX_TIMESTAMP = -3

@@ -401,7 +401,7 @@ test('random logs give the same batches, transactions and lookups after they hav
     }
     const local = await observe()
     await offload()
-    if (chunkBytes > 0) for (const segment of catalog.segments) await compressSegment(bucket, segment, chunkBytes)
+    if (chunkBytes > 0) for (const segment of catalog.segments) compressSegment(bucket, segment, chunkBytes)
     assert.ok(log.localStartOffset > log.logStartOffset)
     assert.deepEqual(await observe(), local, `seed ${random.seed}`)
     await clock.settle()
@@ -435,7 +435,7 @@ test('random damage to manifests, indexes and records gives records or a clear e
   append(markerOf('ABORT', 1))
   fill(8)
   await offload()
-  await compressSegment(bucket, catalog.segments[1]!, 1000)
+  compressSegment(bucket, catalog.segments[1]!, 1000)
   const intact = new Map(bucket.objects)
   const numbers = ['-1', '0', '1', '1e9', '2147483647', '268435456', '1e300', '0.5', 'null', '"1"', '[]', '{}']
   for (let round = 0; round < 150; round++) {

@@ -5,7 +5,7 @@ import { Fetch } from '#protocol/messages/fetch.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { baseOffset, batchPositions } from '#protocol/records/batch.js'
 import { type BatchHeaderOptions, buildBatch } from '#protocol/records/build.js'
-import { compress, loadCompression } from '#protocol/records/compression/compression.js'
+import { compress } from '#protocol/records/compression/compression.js'
 import { buildEndTransactionMarker } from '#protocol/records/control.js'
 import { BufferPool } from '#src/runtime/buffer-pool.js'
 import { RemoteReader } from '#src/tiered/reading/remote-reader.js'
@@ -247,8 +247,7 @@ export function changeManifest(bucket: MemoryBucket, segment: RemoteSegment, fie
 }
 
 /** Rewrites a segment as Aiven's plugin stores it with `compression.enabled`. */
-export async function compressSegment(bucket: MemoryBucket, segment: RemoteSegment, chunkBytes: number): Promise<void> {
-  await loadCompression('zstd')
+export function compressSegment(bucket: MemoryBucket, segment: RemoteSegment, chunkBytes: number): void {
   const frames: Buffer[] = []
   changeObject(bucket, keysOf(segment).log, bytes => {
     for (let at = 0; at < bytes.length; at += chunkBytes) {

@@ -11,25 +11,40 @@ const hash = (at: number) => createHash('sha256').update(String(at)).digest()
 const int = (value: number) => Buffer.from(new Int32Array([value]).buffer).reverse()
 const long = (value: number) => Buffer.from(new BigInt64Array([BigInt(value)]).buffer).reverse()
 
-async function findIds(recordAt: (at: number) => Partial<NewRecord>, count = 200) {
+function findIds(recordAt: (at: number) => Partial<NewRecord>, count = 200) {
   const sampler = new SchemaIdSampler()
   for (let at = 0; at < count; at++) {
     const records = [{ timestamp: NOW, key: null, value: null, ...recordAt(at) }]
-    await sampler.add(buildBatch({ baseOffset: at, records, compression: 'gzip' }))
+    sampler.add(buildBatch({ baseOffset: at, records, compression: 'gzip' }))
   }
   return sampler.ids
 }
 
-test('ids are found in values, keys and headers', async () => {
-  assert.deepEqual(await findIds(at => ({ value: framed(100_001 + (at % 2), TEXT) })), [100_001, 100_002])
-  assert.deepEqual(await findIds(() => ({ key: framed(3, TEXT), value: TEXT }), 1), [3])
-  assert.deepEqual(await findIds(() => ({ headers: [{ key: '__value_schema_id', value: int(5) }] })), [])
+test('ids are found in values, keys and headers', () => {
+  assert.deepEqual(
+    findIds(at => ({ value: framed(100_001 + (at % 2), TEXT) })),
+    [100_001, 100_002],
+  )
+  assert.deepEqual(
+    findIds(() => ({ key: framed(3, TEXT), value: TEXT }), 1),
+    [3],
+  )
+  assert.deepEqual(
+    findIds(() => ({ headers: [{ key: '__value_schema_id', value: int(5) }] })),
+    [],
+  )
   const headers = [{ key: '__value_schema_id', value: framed(5, Buffer.alloc(0)) }]
-  assert.deepEqual(await findIds(() => ({ value: TEXT, headers })), [5])
+  assert.deepEqual(
+    findIds(() => ({ value: TEXT, headers })),
+    [5],
+  )
 })
 
-test('ids are found in a topic that has changed its format', async () => {
-  assert.deepEqual(await findIds(at => ({ value: at < 150 ? TEXT : framed(9, TEXT) })), [9])
+test('ids are found in a topic that has changed its format', () => {
+  assert.deepEqual(
+    findIds(at => ({ value: at < 150 ? TEXT : framed(9, TEXT) })),
+    [9],
+  )
 })
 
 for (const [kind, valueAt] of Object.entries({
@@ -42,7 +57,10 @@ for (const [kind, valueAt] of Object.entries({
   'only zeros': () => Buffer.alloc(20),
   'a rare match among other bytes': at => (at % 10 === 5 ? framed(1, TEXT) : hash(at)),
 } satisfies Record<string, (at: number) => Buffer>)) {
-  test(`values with ${kind} have no ids`, async () => {
-    assert.deepEqual(await findIds(at => ({ value: valueAt(at) })), [])
+  test(`values with ${kind} have no ids`, () => {
+    assert.deepEqual(
+      findIds(at => ({ value: valueAt(at) })),
+      [],
+    )
   })
 }

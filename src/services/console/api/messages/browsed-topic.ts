@@ -1,5 +1,4 @@
 import { ErrorCode } from '#protocol/errors.js'
-import { loadCompression } from '#protocol/records/compression/compression.js'
 import { allFinished } from '../../../../base/concurrency.js'
 import { HttpError } from '../../../../base/http.js'
 import { Deadline, Retry, type RetryPolicy } from '../../../../base/retry.js'
@@ -138,7 +137,6 @@ export class BrowsedTopic {
           })
       }
       if (batches.length === 0) throw refusal({ errorCode: ErrorCode.OFFSET_NOT_AVAILABLE }, name)
-      for (const type of new Set(batches.map(({ header }) => header.compressionType))) await loadCompression(type)
       result = batches
     })
     return result

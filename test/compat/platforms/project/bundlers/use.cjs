@@ -1,4 +1,4 @@
-/** Uses parts that need files of the package: the scripts, the WebAssembly of zstd, and the page of the console. */
+/** Uses parts that need files of the package: the scripts and the page of the console. */
 module.exports = async function use(startBroker) {
   const topics = { orders: { config: { 'compression.type': 'zstd' } } }
   const kafka = await startBroker({ console: true, topics, records: { orders: ['ink'] } })

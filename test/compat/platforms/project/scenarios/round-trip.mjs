@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { createRequire } from 'node:module'
-import { constants, gzipSync } from 'node:zlib'
+import { constants, gzipSync, zstdCompressSync } from 'node:zlib'
 import { startBroker } from 'ottla'
 import { clientOf, read, readMessages, write } from '../client.mjs'
 import { closedAtEnd, patiently, scenario } from '../scenario.mjs'
@@ -31,7 +31,13 @@ function withUnknownBlockType(bytes) {
   return Buffer.concat([blocks, Buffer.from([7]), gzipSync(bytes).subarray(-8)])
 }
 
-// The broker uses this package too, and must not mind that the program has started it.
+/** Makes the content checksum of a zstd frame wrong. Only the decoder can notice that. */
+function withWrongChecksum(bytes) {
+  const frame = zstdCompressSync(bytes, { params: { [constants.ZSTD_c_checksumFlag]: 1 } })
+  frame[frame.length - 1] ^= 1
+  return frame
+}
+
 await zstd.init()
 CompressionCodecs[CompressionTypes.Snappy] = require('kafkajs-snappy')
 CompressionCodecs[CompressionTypes.LZ4] = codecOf({ compress: compressLz4, decompress: lz4.decompress })
@@ -57,11 +63,18 @@ await scenario(async () => {
   }
 
   // The broker decompresses in pieces if a batch is too large for memory, and to find the cause of damage.
-  await kafka.createTopics({ pieces: {} })
+  // It also converts the gzip batch to zstd in pieces.
+  await kafka.createTopics({ pieces: { config: { 'compression.type': 'zstd' } } })
   const writeHuge = () => write(client, 'pieces', ['x'.repeat(20_000_000)], { compression: CompressionTypes.GZIP })
   await writeHuge()
   CompressionCodecs[CompressionTypes.GZIP] = codecOf({ compress: withUnknownBlockType })
   await assert.rejects(writeHuge, { type: 'UNKNOWN' })
+
+  // Runtimes differ in how their zstd decoders report an error.
+  const writeZstd = bytes => write(client, 'pieces', ['x'.repeat(bytes)], { compression: CompressionTypes.ZSTD })
+  await writeZstd(20_000_000)
+  CompressionCodecs[CompressionTypes.ZSTD] = codecOf({ compress: withWrongChecksum })
+  for (const bytes of [1000, 20_000_000]) await assert.rejects(writeZstd(bytes), { type: 'UNKNOWN' })
 
   const large = Array.from({ length: 8 }, () => randomBytes(900_000))
   for (const value of large) await write(client, 'large', [{ key: 'key', value, headers: { from: 'Prague' } }])

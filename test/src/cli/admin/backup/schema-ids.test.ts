@@ -75,7 +75,7 @@ test('a restore finds such ids in a backup whose manifest does not list them', a
   await using source = await startBroker({ records: { orders: ORDERS, counts: LONGS } })
   await using target = await startBroker(OTHER_SCHEMA)
   const folder = join(path, 'older')
-  const olderVersion = context.mock.method(SchemaIdSampler.prototype, 'add', async () => {})
+  const olderVersion = context.mock.method(SchemaIdSampler.prototype, 'add', () => {})
   await commandsFor(source).ok(`backup ${folder}`)
   olderVersion.mock.restore()
   const line = `${folder} -b ${target.bootstrapServers} --yes --topics`
@@ -86,7 +86,7 @@ test('a restore finds such ids in a backup whose manifest does not list them', a
 
 test('a promotion finds such ids in the records that an older mirror has copied', async context => {
   const { target, copyOnce } = await startPair(context, { records: { orders: ORDERS, counts: LONGS } })
-  const olderVersion = context.mock.method(SchemaIdSampler.prototype, 'add', async () => {})
+  const olderVersion = context.mock.method(SchemaIdSampler.prototype, 'add', () => {})
   await copyOnce()
   olderVersion.mock.restore()
   const { status, stdout } = await commandsFor(target).run('mirror promote --yes')

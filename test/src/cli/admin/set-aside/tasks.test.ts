@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { buildBatch } from '#protocol/records/build.js'
-import { compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { compressionTypes } from '#protocol/records/compression/compression.js'
 import { startBroker } from '#src/index.js'
 import { openLogDirectory } from '#storage/directory/log-directory.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
@@ -44,7 +44,6 @@ test('an export of compressed and binary records is what `consume --json` prints
     headers,
   }))
   for (const compression of [...compressionTypes, 'none', 'none', 'none'] as const) {
-    await loadCompression(compression)
     append(log, buildBatch({ records, compression }))
   }
   log.truncateTo(0, cause)

@@ -5,7 +5,7 @@ import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
 import { Produce } from '#protocol/messages/produce.js'
 import { stampCrc } from '#protocol/records/batch.js'
 import { buildBatch } from '#protocol/records/build.js'
-import { type CompressionType, compressionTypes, loadCompression } from '#protocol/records/compression/compression.js'
+import { type CompressionType, compressionTypes } from '#protocol/records/compression/compression.js'
 import { withoutRegistry } from '#src/replication/produce/schema-check.js'
 import { ParsedSchemas } from '#src/services/registry/operations/parsed-schemas.js'
 import { SchemaIdCheck } from '#src/services/registry/validation/schema-id-check.js'
@@ -48,7 +48,6 @@ test('a batch with invalid values is rejected as a whole, in every compression',
   await log.write(add('other-value'))
   const values = [withId(1), withId(2), null, withId(3), Buffer.from('plain text'), Buffer.alloc(0), Buffer.alloc(4)]
   for (const compression of compressionTypes) {
-    await loadCompression(compression)
     const bad = batchOf(values, null, compression)
     const results = await produce(bad, batchOf([withId(1), null], Buffer.from('key'), compression), bad)
     assert.deepEqual(

@@ -1,10 +1,9 @@
 /* The script of the thread that decompresses, decodes, filters and encodes messages. */
 import { getPriority, setPriority } from 'node:os'
 import { parentPort } from 'node:worker_threads'
-import { limitWebAssembly } from '#protocol/records/wasm.js'
-import { hasRoomForWebAssembly } from '#storage/system/node-limits.js'
 import { Deadline, Retry } from '../../../../../base/retry.js'
 import { REQUEST_RETRIES, type Transport } from '../../../../../kafka-client/transport.js'
+import { prepareCodecs } from '../../../../../runtime/node/codecs.js'
 import { MessageTasks } from '../tasks.js'
 import type { LoopCalls, ThreadCalls } from './calls.js'
 import { CallChannel } from './channel.js'
@@ -22,7 +21,7 @@ if (process.platform === 'linux' && process.versions.deno === undefined) {
   }
 }
 
-limitWebAssembly(hasRoomForWebAssembly)
+prepareCodecs()
 const tasks = new MessageTasks()
 const running = new Map<number, AbortController>()
 
