@@ -223,6 +223,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   async #replayLog(machine: ShardMachine<Command, Response, Rec>, incarnation: number): Promise<void> {
     const { clock } = this.#ports
     const began = clock.now()
+    // Let the caller finish applying its change of leadership before the log is read.
+    await Promise.resolve()
     const preparing = this.#log.prepare?.() ?? null
     if (preparing !== null) await preparing
     const summary = await loadShard({
