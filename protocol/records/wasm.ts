@@ -134,8 +134,8 @@ export type WasmExports<Name extends string> = Readonly<Record<Name, (...values:
 }
 
 /**
- * Assembles and starts a module. Throws if the engine has no WebAssembly, as with `node --jitless`, or no SIMD, or cannot
- * reserve the memory.
+ * Assembles and starts a module. Throws if the engine has no WebAssembly, as with `node --jitless`, or no SIMD, or
+ * cannot reserve the memory.
  */
 export function instantiate<Name extends string>(
   functions: Readonly<Record<Name, WasmFunction>>,

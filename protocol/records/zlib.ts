@@ -38,7 +38,7 @@ export class SyncStream {
     }
   }
 
-  /** Converts `source` from `at` on into `target[0, room)`. Returns null, or an error, after which only `close` works. */
+  /** Converts `source` from `at` on into `target[0, room)`. Returns null or an error, which leaves only `close`. */
   write(flush: number, source: Uint8Array, at: number, target: Uint8Array, room = target.length): string | null {
     const stream = this.#stream
     try {

@@ -18,7 +18,7 @@ const flushes = { gzip: Z_FINISH, zstd: 0 }
 const streams: Record<KeptType, SyncStream | null> = { gzip: null, zstd: null }
 let isEnabled = false
 
-/** Enables the decoders if `process.versions` is that of a tested runtime. Nothing is allocated before their first use. */
+/** Enables the decoders if `process.versions` names a tested runtime. Nothing is allocated before their first use. */
 export function enableKeptDecoders({ node = '' }: { readonly node?: string }): void {
   isEnabled = testedMajorVersions.includes(Number.parseInt(node, 10))
 }

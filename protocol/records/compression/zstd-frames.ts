@@ -1,7 +1,7 @@
 import { corrupt, InvalidRecordError } from '../error.js'
 
 /*
- * Reads the headers of zstd frames and of their blocks, which give the end and the largest possible result of each frame.
+ * Reads the headers of zstd frames and their blocks, which give the end and the largest possible result of each frame.
  * The decoders of node:zlib trust the sizes in the data. Some versions also stop after the first frame, or accept an
  * incomplete one.
  *

@@ -5,7 +5,7 @@ import { enableKeptDecoders } from '#protocol/records/compression/kept-decoders.
 import { decompressInPieces } from '#protocol/records/compression/pieces.js'
 import { withWindow, zstdFrames } from '#protocol/records/compression/zstd-frames.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
-import { oddZstdFrames } from '../../../support/odd-zstd-frames.js'
+import { oddZstdFrames } from '../../../support/fixtures/odd-zstd-frames.js'
 
 const generous = 1 << 24
 
