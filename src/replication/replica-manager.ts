@@ -11,6 +11,7 @@ import type { MetadataImage } from '../metadata/image.js'
 import type { PauseWatch } from '../metadata/registration/pause-watch.js'
 import type { BufferPool } from '../runtime/buffer-pool.js'
 import type { MemoryBudget } from '../runtime/memory-budget.js'
+import { OnceLog } from '../runtime/once-log.js'
 import { ParkingPlace } from '../runtime/parked.js'
 import type { BatchThreads, Clock, Logger, Millis, Random, ValidationPool } from '../runtime/ports.js'
 import type { Turn } from '../runtime/turn.js'
@@ -199,6 +200,7 @@ export class ReplicaManager implements MetadataSubscriber, PartitionHost {
       clock: dataClock === undefined ? clock : { ...clock, wallTime: () => dataClock.wallTime() },
       turn,
       logger,
+      refusals: new OnceLog(clock, (fields, message) => logger.warn(fields, message)),
       leaderHint: (topic, partition, listenerName) => this.leaderHint(topic, partition, listenerName),
       work,
       roomLine: new RoomLine(clock),

@@ -7,6 +7,7 @@ import type { VerificationGuard } from '#storage/producers/verification-guards.j
 import { explainReadOnly } from '../../config/copy-writer.js'
 import type { PartitionVerifier } from '../../coordinator/transaction/partition-verifier.js'
 import type { DeferredOrder, RawRequest, Response } from '../../request/raw-handler.js'
+import type { OnceLog } from '../../runtime/once-log.js'
 import type { Logger, ValidationPool } from '../../runtime/ports.js'
 import type { Turn } from '../../runtime/turn.js'
 import { HEAVY_BYTES, type WorkBudget } from '../../runtime/work-budget.js'
@@ -51,6 +52,8 @@ const WIDE_PARTITIONS_MIN = 16
 export interface ProduceOptions extends AdmissionParts, ResponderParts {
   readonly turn: Turn
   readonly logger: Logger
+  /** For invalid batches whose error code does not tell the producer what is wrong. */
+  readonly refusals: OnceLog
   readonly work: WorkBudget
   readonly roomLine: RoomLine
   readonly runJob: RunBatchJob
@@ -480,6 +483,9 @@ export class ProduceOperation {
   #failAppend(i: number, partition: Partition, error: unknown): void {
     if (!isExpectedError(error)) {
       this.#options.logger.error({ err: error, partition: partition.name }, 'unexpected error while appending records')
+    } else if (error instanceof InvalidRecordError && error.kind === 'UNKNOWN_SERVER_ERROR') {
+      const message = `a producer got UNKNOWN_SERVER_ERROR, because its batch for topic ${partition.topic.name} is invalid`
+      this.#options.refusals.warn({ reason: error.message }, message)
     }
     // Until another broker has confirmed our clock, the producer's may be the right one. So let it try again.
     const isDoubtful = produceErrorCodeOf(error) === ErrorCode.INVALID_TIMESTAMP && partition.expiryLagMs === Infinity

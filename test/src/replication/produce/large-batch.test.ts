@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { constants, zstdCompressSync } from 'node:zlib'
 import { ErrorCode } from '#protocol/errors.js'
 import { ListOffsets } from '#protocol/messages/list-offsets.js'
 import { Produce } from '#protocol/messages/produce.js'
@@ -66,6 +67,30 @@ test('the rest of a request follows its large batches, and each partition gets i
   }
   const ends = all.map((_, partition) => broker.replicas.partitionOf('t', partition).log.logEndOffset)
   assert.deepEqual(ends, [4, 48, 0, 48, 2])
+})
+
+test('the node logs once why a small or large batch gets UNKNOWN_SERVER_ERROR', async () => {
+  for (const value of ['small', 'x'.repeat(24 * MIB)]) {
+    const { client, clock, logger } = await settingWithTopic()
+    const plain = batchOf([value])
+    const frame = zstdCompressSync(plain.subarray(BATCH_HEADER_BYTES), {
+      params: { [constants.ZSTD_c_contentSizeFlag]: 0 },
+    })
+    // This byte of the frame's header declares a window of 256 MiB.
+    frame[5] = (28 - 10) << 3
+    const records = Buffer.concat([batchOf([value], { compression: 'zstd' }).subarray(0, BATCH_HEADER_BYTES), frame])
+    records.writeInt32BE(records.length - 12, 8)
+    stampCrc(records, 0)
+    for (const _attempt of [1, 2]) {
+      client.send(Produce, 9, produceRequest(records))
+      await clock.settle()
+      const { errorCode } = client.receive(Produce, 9).responses[0]!.partitionResponses[0]!
+      assert.equal(errorCode, ErrorCode.UNKNOWN_SERVER_ERROR)
+    }
+    const warnings = logger.lines.filter(({ level }) => level === 'warn')
+    assert.equal(warnings.length, 1)
+    assert.match(JSON.stringify(warnings[0]), /Invalid zstd data: Frame requires too much memory/)
+  }
 })
 
 test('a large batch obeys the options of its topic', async () => {
