@@ -43,11 +43,10 @@ test('each suite is in the manual, and the nightly workflow runs its part', () =
   expectGenerated('.github/workflows/test.yml', /(part: \[).*(\])/, eachChange.join(', '))
 })
 
-test('each suite has its own name, and guards files that exist, unless the gate runs all of it', () => {
+test('each suite has its own name, and guards files that exist', () => {
   assert.equal(new Set(SUITES.map(({ name }) => name)).size, SUITES.length)
-  for (const { name, guards, short, long, inTurn } of SUITES) {
-    assert.equal(guards !== undefined, (short ?? long ?? inTurn) !== undefined, name)
-    for (const path of guards ?? []) assert(existsSync(path), `${name} guards ${path}, which does not exist`)
+  for (const { name, guards } of SUITES) {
+    for (const path of guards) assert(existsSync(path), `${name} guards ${path}, which does not exist`)
   }
 })
 
@@ -87,7 +86,11 @@ test('changed files choose the suites that guard them, by whole names of folders
     'npm run compat -- chart --long',
     'npm run compat -- kubernetes',
   ])
-  assert.deepEqual(commandsOf({ changed: ['test/compat/mirror/main.ts'] }), ['npm run compat -- mirror'])
+  assert.deepEqual(commandsOf({ changed: ['test/compat/mirror/main.ts'] }), [
+    'npm run lint',
+    'npm run compat -- mirror',
+    'npm test',
+  ])
   assert.deepEqual(commandsOf({ changed: ['LICENSE', 'deploy/helmet'] }), [])
 })
 

@@ -28,10 +28,10 @@ export interface SuiteRow extends Readonly<Partial<Record<Form, Commands>>> {
   readonly folder?: string
   readonly question: string
   /**
-   * The folders and files whose faults the suite finds beyond the gate. A suite of `compat` also guards its own folder.
+   * The folders and files whose faults the suite finds. A suite of `compat` also guards its own folder.
    * `.ci/run --since` chooses suites by them.
    */
-  readonly guards?: readonly string[]
+  readonly guards: readonly string[]
   readonly load: Load
   /** True if the suite uses the fixed ports of the manual or the compose files. Only one such suite runs at a time. */
   readonly hasFixedPorts?: boolean
@@ -59,11 +59,13 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     lint: {
       script: 'lint',
       question: 'Is all code formatted, and free of what the linter finds?',
-      gate: { '': 20 },
+      guards: [...SOURCE, 'test', 'examples', 'biome.json'],
+      gate: { '': 30 },
       load: 'first',
     },
     readme: {
       question: 'Do the commands in the README work?',
+      guards: ['README.md', 'package.json', 'config', 'src/cli/node', 'src/cli/local-cluster'],
       gate: { '': 15 },
       load: 'waits',
       hasFixedPorts: true,
@@ -170,6 +172,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     vectors: {
       script: 'vectors',
       question: "Are messages and records encoded like Kafka's?",
+      guards: ['protocol', 'test/vectors'],
       gate: { 'test/vectors/messages.jsonl.gz test/vectors/records.jsonl.gz': 5 },
       load: 'background',
     },
@@ -205,6 +208,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     },
     costs: {
       question: 'Does a request stay within its budget of system calls, hand-overs and copies?',
+      guards: ['protocol/records', 'storage', 'src/replication', 'src/runtime', 'src/server'],
       gate: { '': 45 },
       load: 'alone',
     },
@@ -547,7 +551,17 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     },
     closed: {
       question: 'Can another machine connect, or another user read files, after any documented start?',
-      gate: { '': 60 },
+      guards: [
+        'config',
+        'docker',
+        'deploy/systemd',
+        'src/cli/node',
+        'src/cli/container',
+        'src/config',
+        'src/security',
+        'src/services/http',
+      ],
+      gate: { '': 90 },
       load: 'cpu',
     },
     image: {
@@ -592,8 +606,8 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     unit: {
       script: 'test',
       question: 'Does a function, a machine or an API behave as specified?',
-      guards: SOURCE,
-      gate: { '': 130 },
+      guards: [...SOURCE, 'test', 'docs', 'config', 'README.md', 'CHANGELOG.md', 'package.json'],
+      gate: { '': 150 },
       inTurn: { '--new-seeds': 130 },
       load: 'first',
     },

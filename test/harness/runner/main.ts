@@ -1,4 +1,5 @@
-/** Runs the suites for `.ci/run`. That script has already installed the dependencies and built the project. */
+/** Runs the suites for `.ci/run`. That script has already installed the dependencies and compiled the modules. */
+import { spawnSync } from 'node:child_process'
 import { createHash, randomInt } from 'node:crypto'
 import { availableParallelism } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -14,7 +15,7 @@ import { Turns } from './turns.js'
 const FLAGS = {
   since: text('REV', 'run the suites that guard the files that differ from REV, also uncommitted ones'),
   long: toggle('run the long forms too, with new seeds'),
-  minutes: number('how long the whole long run may take; what runs each time takes about 60', 115),
+  minutes: number('the time within which the forms that take turns must end; all others always run', 115),
   'new-seeds': toggle('use new seeds without --long'),
   resume: toggle('leave out the commands that passed when they last ran'),
   cores: number('how many cores the suites share', availableParallelism()),
@@ -60,10 +61,12 @@ async function main(): Promise<number> {
   const withLongForms = suitesGuarding(changed ?? []).filter(({ long, inTurn }) => !flags.long && (long ?? inTurn))
   if (withLongForms.length > 0)
     print(`--long adds more of these suites: ${withLongForms.map(({ name }) => name).join(' ')}`)
-  if (steps.length === 0) return print(`Beyond the gate, nothing has to run for the ${changed?.length} changed files.`)
+  if (steps.length === 0) return print(`No suite has a short form for the ${changed?.length} changed files.`)
   if (flags.list)
     return print(describeList(steps.map(step => [step.name, `${step.command}${step.takesTurns ? '  (in turn)' : ''}`])))
 
+  if (spawnSync(process.execPath, ['build.mjs', 'all'], { stdio: 'inherit' }).status !== 0) return 1
+  print(`Bundled and checked the types in ${Math.round(process.uptime())} s.`)
   if (!flags.resume) journal.forget(steps.map(({ command }) => command))
   const version = await describeCheckout()
   const timeoutMs = TIMEOUT_MINUTES[form] * 60_000

@@ -46,19 +46,15 @@ export function stepsOf(plan: RunPlan): Step[] {
   }
 
   // Whoever chooses a suite gets all of it: no command waits for its turn.
-  const named = new Set(names.flatMap(name => suitesNamed(name, isLong)))
-  const touched = new Set(suitesGuarding(changed ?? []))
-  return SUITES.flatMap(suite => {
-    if (!named.has(suite) && !touched.has(suite)) return []
-    const forms: Form[] = named.has(suite) ? ['gate', 'short'] : ['short']
-    return stepsOfSuite(suite, isLong ? [...forms, 'long', 'inTurn'] : forms, plan, false)
-  })
+  const chosen = new Set([...names.flatMap(name => suitesNamed(name, isLong)), ...suitesGuarding(changed ?? [])])
+  const forms = isLong ? FORMS : (['gate', 'short'] as const)
+  return SUITES.filter(suite => chosen.has(suite)).flatMap(suite => stepsOfSuite(suite, forms, plan, false))
 }
 
 /** Returns the suites that guard one of these files. */
 export function suitesGuarding(files: readonly string[]): Suite[] {
   return SUITES.filter(suite => {
-    const guarded = [...(suite.guards ?? []), ...(suite.script === undefined ? [`test/${folderOf(suite)}`] : [])]
+    const guarded = [...suite.guards, ...(suite.script === undefined ? [`test/${folderOf(suite)}`] : [])]
     return files.some(file => guarded.some(path => `${file}/`.startsWith(`${path}/`)))
   })
 }
