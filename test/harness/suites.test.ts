@@ -26,7 +26,8 @@ test('each suite is in the manual, and the nightly workflow runs its part', () =
     const items = SUITES.filter(suite => suite.part === part).map(({ name, question, script, gate, short }) => {
       const mark = gate ? '**' : short ? '' : '*'
       const title = `${mark}\`${name}\`${mark}`
-      const command = script === undefined ? '' : ` (\`${commandOf(script, '')}\`)`
+      const typed = script === 'compat' ? `.ci/run --long ${name}` : script && commandOf(script, '')
+      const command = typed === undefined ? '' : ` (\`${typed}\`)`
       return `  - ${title}${command}: ${question}`
     })
     return [`- Part \`${part}\``, ...items].join('\n')

@@ -37,7 +37,7 @@ export interface SuiteRow extends Readonly<Partial<Record<Form, Commands>>> {
   readonly hasFixedPorts?: boolean
 }
 
-const UPGRADE = '--only upgrade,rollback,upgrade-again'
+const UPGRADE = 'lifecycle --only upgrade,rollback,upgrade-again'
 const SOURCE = ['protocol', 'storage', 'src', 'web']
 /** The code that keeps and replicates a cluster's data. */
 const NODES = [
@@ -329,9 +329,16 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
         'protocol/ottla',
       ],
       short: { '--no-upgrade --only grow,balance,voter,remove': 120 },
-      long: { [UPGRADE]: 150, [`--from ${PREVIOUS_RELEASE} ${UPGRADE}`]: 150 },
       inTurn: { '': 480, '--kafka': 480 },
       load: 'cpu',
+    },
+    upgrades: {
+      script: 'compat',
+      question: 'Do nodes of the oldest and the previous release roll to this version and back, under load?',
+      guards: ['protocol', 'src/controller', 'src/health', 'src/metadata', 'src/raft', 'test/compat/lifecycle'],
+      long: { [UPGRADE]: 150, [`${UPGRADE} --from ${PREVIOUS_RELEASE}`]: 150 },
+      // A leader that stops drops a follower that is half a second late, and the suite allows no short ISR.
+      load: 'alone',
     },
     tools: {
       question: "Do Kafka's cluster tools work?",

@@ -82,7 +82,7 @@ function stepsOfSuite(suite: Suite, forms: readonly Form[], plan: RunPlan, takes
 
   return all.flatMap(({ form, line, budget }, index) => {
     if (!forms.includes(form)) return []
-    const written = `${script === 'compat' ? name : ''} ${line}`.trim()
+    const written = `${suite.script === undefined ? name : ''} ${line}`.trim()
     const args = written.replace(/\$(\w+)/g, (word, key) => variables[key] ?? assert.fail(`${name}: what is ${word}?`))
     const command = commandOf(script, args.trim())
     return {
