@@ -16,7 +16,7 @@ const REMOVE = 'acls --remove --force'
 const COMMANDS = [
   `${ALTER_USER} al --add-config SCRAM-SHA-256=[iterations=8192,password=x]`,
   `${ALTER_USER} al --add-config SCRAM-SHA-512=[password=a,b=c]`,
-  `${ALTER_USER} al --add-config SCRAM-SHA-512=[password=x,iterations=8192]`,
+  `${ALTER_USER} ed --add-config SCRAM-SHA-512=[password=x,iterations=8192]`,
   'configs --alter --user bo --add-config SCRAM-SHA-512=[iterations=8192,password=x],SCRAM-SHA-512=[password=y]',
   ...[
     '[iterations=100,password=x]',
@@ -87,6 +87,7 @@ const COMMANDS = [
   'acls --list',
 
   `${ALTER_USER} di --add-config SCRAM-SHA-256=[iterations=8192,password=x],SCRAM-SHA-512=[password=x]`,
+  `${ALTER_USER} al --add-config SCRAM-SHA-512=[password=x,iterations=8192]`,
   'acls --add --deny-principal User:al --topic orders*',
   `${ADD} --deny-host 10.0.0.1 --topic v`,
   `${REMOVE} --operation Read --group g`,
@@ -101,6 +102,7 @@ export const toolsPart: Part = {
       ottla: /^status 1$/,
       reason: 'a Deny must match something',
     },
+    { name: / al .*password=x,iterations/, ottla: /^status 1$/, reason: 'a doubtful password replaces none' },
     { name: /--force --operation Read/, ottla: /^status 1$/, reason: '--remove never deletes more than it names' },
   ],
   async run() {
