@@ -51,7 +51,8 @@ export const versions = {
   jackson: '2.23.1',
   /** Its Kafka package from Maven has the same version. */
   pyspark: '4.3.0',
-  flink: '2.4.0',
+  /** The Kafka connector is built for Flink 2.3, and not all jars of 2.3.1 are published. */
+  flink: '2.3.0',
   debezium: '3.8.0.Final',
   flinkKafka: '5.1.0-2.3',
   /** From 1.35 on, the kubelet refuses cgroup v1 by default. */
