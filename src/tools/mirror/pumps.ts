@@ -155,7 +155,8 @@ export class Pumps {
 
       for (const [at, result] of results.entries()) {
         const one = asked[at]!
-        if (result.errorCode === ErrorCode.NONE && result.records.length === 0) one.arrival = NOTHING
+        const isEmpty = result.errorCode === ErrorCode.NONE && result.records.length === 0
+        if (isEmpty && !one.log.isSkipping) one.arrival = NOTHING
         else await this.#guard(one.log, one.generation, () => this.#inspect(one, result))
       }
 
@@ -209,6 +210,7 @@ export class Pumps {
     if (fetched.errorCode === ErrorCode.THROTTLING_QUOTA_EXCEEDED) return
     if (fetched.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && (await this.#skipDeleted(log))) return
     const trusted = await trustBatches(source.client, position, checked(fetched, log.name))
+    if (log.isSkipping && !(await this.#confirmSkip(log))) return
     log.sourceEndOffset = Math.max(log.sourceEndOffset, fetched.highWatermark)
     const records = upgradeLegacyBatches(trusted.records)
     const gaps = log.gaps.find(records, position.offset)
@@ -238,6 +240,17 @@ export class Pumps {
     if (start <= fetchOffset || log.generation !== generation) return false
     log.skipTo(start, idleTimes, this.#session.target.state.cuts.get(log.name)?.endOffset)
     return true
+  }
+
+  /**
+   * Checks that the log which has answered a fetch also starts where we have skipped to. A topic without an id may have
+   * been created again in between, and a new leader may have records that the old one had deleted.
+   */
+  async #confirmSkip(log: SourceLog): Promise<boolean> {
+    const { generation, fetchOffset } = log
+    const start = (await listAll(this.#session.job.source.client, [log], EARLIEST))[0]!
+    if (start < fetchOffset && log.generation === generation) log.undoSkip()
+    return log.generation === generation
   }
 
   /**

@@ -181,6 +181,11 @@ export class SourceLog implements TopicPartition {
     return Math.max(this.#endOffset, this.#start.offset)
   }
 
+  /** Whether we have skipped ahead to the source's log start offset, and have copied nothing since. */
+  get isSkipping(): boolean {
+    return this.#start.offset > this.#endOffset
+  }
+
   /** Whether a fetch has reached the high watermark in this session. */
   get hasCaughtUp(): boolean {
     return this.#pass === 'caught up'
@@ -282,6 +287,13 @@ export class SourceLog implements TopicPartition {
     }
     this.#start = { offset, idleSinceMs }
     this.#generation++
+  }
+
+  /** Takes `skipTo` back, because the source has records before that offset after all. So it has another log now. */
+  undoSkip(): void {
+    assert(this.isSkipping)
+    this.#start = { offset: 0, idleSinceMs: new Map() }
+    this.requireRecheck()
   }
 
   /** Notes a high watermark from a successful fetch that was sent at `sentMs`. */

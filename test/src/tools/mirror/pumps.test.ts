@@ -285,6 +285,17 @@ for (const [condition, disturb] of Object.entries<(source: Model, log: SourceLog
   })
 }
 
+for (const start of [2, 3]) {
+  test(`a skip to offset ${start} is taken back if the log that answers the next fetch starts earlier`, async () => {
+    const { source, target, clock } = await setUp()
+    source.write('t', 'b c')
+    source.log('t').start = start
+    inFlight(source, 'ListOffsets', () => (source.log('t').start = 0))
+    await clock.advance(600)
+    assert.equal(target.read('t'), 'a b c')
+  })
+}
+
 test('a fetch out of range at the log start offset is an outage', async () => {
   const { source, clock, logOf } = await setUp()
   source.log('t').start = 1
