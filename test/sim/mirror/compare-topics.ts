@@ -103,7 +103,8 @@ export class TopicComparison {
       this.matches.set(one.name, current)
       // A later branch may match only because its start is deleted. Its markers belong to other transactions.
       for (const [batch, marker] of findDecidingMarkers(current.find(hasAllBatches) ?? current[0]!)) {
-        if (batch.rows.some(({ offset }) => copy.rows.has(offset))) this.show(marker.transaction!)
+        // Below the source's log start, the copy may have the records of an earlier branch at the same offsets.
+        if (batch.rows.some(row => isSameRow(row, copy.rows.get(row.offset)))) this.show(marker.transaction!)
         const isAborted = copy.batches.some(
           ({ kind, baseOffset, timestamp }) =>
             kind === 'ABORT' && baseOffset === marker.baseOffset && timestamp === marker.timestamp,
