@@ -65,7 +65,9 @@ export async function runCheck(command: readonly string[], flags: CheckFlags): P
       status = STATUSES[report.verdict]
     })
     return status
-  } catch (error) {
+  } catch (thrown) {
+    // If the broker then fails to stop too, the first error is the one that explains it.
+    const error = thrown instanceof SuppressedError ? thrown.suppressed : thrown
     const isInterrupted = error instanceof Failure && error.status === Status.INTERRUPTED
     const message = (error as Error).message
       .replace(/^check\.command: /, '')
