@@ -26,10 +26,11 @@ function store(disk: SimDisk, folder: string, epochs: readonly (number | null)[]
 /** Two replicas. Node 1 has committed its whole log. */
 function cluster(first: readonly (number | null)[], second: readonly number[], isFlushed = false) {
   const logs = new LogWatcher()
+  const ownLog = { logEndOffset: 0 }
   const nodes = [first, second].map((epochs, index) => {
     const disk = new SimDisk()
     for (const change of store(disk, `/data/${NAME}`, epochs)) logs.changed(index + 1, disk, change)
-    return { disk }
+    return { disk, logOf: () => ownLog }
   })
   const excused: number[] = []
   const replicas: readonly number[] = [1, 2]
@@ -53,7 +54,7 @@ function cluster(first: readonly (number | null)[], second: readonly number[], i
   }
   const elect = (leader: number, isClean = false) =>
     losses.elected(NAME, { leader, leaderEpoch: 6, replicas } as PartitionImage, isClean)
-  return { losses, logs, nodes, excused, damage, elect, broker }
+  return { losses, logs, nodes, excused, damage, elect, broker, ownLog }
 }
 
 test('a lost disk excuses nothing while another replica has the records', () => {
@@ -62,6 +63,16 @@ test('a lost disk excuses nothing while another replica has the records', () => 
   assert.throws(() => elect(1), /the last copy is kept: node 1 leads topic-0 with 0 of 2/)
   elect(2)
   assert.deepEqual(excused, [])
+})
+
+test('only deleted records may be missing from the files of a leader, and only if its log goes on after them', () => {
+  const { losses, elect, ownLog } = cluster([0, 0], [])
+  losses.committedLog(NAME).start = 2
+  assert.throws(() => elect(2), /with 0 of 2/)
+  ownLog.logEndOffset = 2
+  elect(2)
+  losses.committedLog(NAME).start = 1
+  assert.throws(() => elect(2), /with 0 of 2/)
 })
 
 test('a power failure of all replicas excuses only what none of them has before its first gap', () => {

@@ -227,7 +227,10 @@ export class LossChecker {
     const heldEnd = committed.heldEnd(log)
     const isAccepted = (!isClean && this.isAccepted(name)) || this.#isLossHidden(name, leader)
     this.#accepted.delete(name)
-    if (heldEnd < committed.requiredEnd && !isAccepted) {
+    // Recovery moves a log that ends among deleted records to its start, and that change may still be in the write
+    // queue. So the node's own end counts, but only up to the first record that nobody has deleted.
+    const ownEnd = world.nodes[leader - 1]!.logOf(...splitPartition(name))?.logEndOffset ?? 0
+    if (Math.max(heldEnd, Math.min(ownEnd, committed.start)) < committed.requiredEnd && !isAccepted) {
       const copies = replicas.map(id => `node ${id} has ${this.#heldEnd(id, name)}`).join(', ')
       const text = `node ${leader} leads ${name} with ${heldEnd} of ${committed.requiredEnd} committed records`
       throw new Violation(`the last copy is kept: ${text} that no fault has destroyed (${copies})`)
