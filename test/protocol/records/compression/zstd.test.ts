@@ -43,6 +43,12 @@ test('a replaced window is a power of two from 128 KiB to 1 GiB', () => {
   assert.deepEqual([0, 2 ** 20, 2 ** 20 + 1, Infinity].map(windowFor), [2 ** 17, 2 ** 20, 2 ** 21, 2 ** 30])
 })
 
+test('a stored frame that fills more than the largest window of Kafka is read in pieces', () => {
+  const frame = Buffer.from(`28b52ffd0090${'02001061'.repeat(1024)}03001061`, 'hex')
+  const length = Iterator.from(decompressInPieces('zstd', frame)).reduce((total, piece) => total + piece.length, 0)
+  assert.equal(length, 1025 * 128 * 1024)
+})
+
 test('a bomb with a window of 1 GiB is refused at the limit of the caller', () => {
   const runsOf128KiB = `${'02001061'.repeat(8000)}03001061`
   const bomb = Buffer.from(`28b52ffd00a0${runsOf128KiB}`, 'hex')
