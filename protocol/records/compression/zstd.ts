@@ -2,7 +2,7 @@ import { corrupt, tooLarge } from '../error.js'
 import { loadZlib, SyncStream } from '../zlib.js'
 import { hasKeptDecoders, inflateKept } from './kept-decoders.js'
 import { isScratch, takeScratch } from './scratch.js'
-import { type Frame, STORED_WINDOW_LOG_MAX, withWindow, zstdFrames } from './zstd-frames.js'
+import { type Frame, KAFKA_WINDOW_LOG_MAX, STORED_WINDOW_LOG_MAX, withWindow, zstdFrames } from './zstd-frames.js'
 
 /*
  * Zstandard, by node:zlib. Decompression at once uses the reused decoder (kept-decoders.ts). If that is unavailable or
@@ -101,7 +101,7 @@ export function* zstdPieces(source: Uint8Array, isProduced: boolean): Generator<
       let length = 0
       do {
         const failure = stream.write(ZSTD_CONTINUE, bytes, at, target, room)
-        if (failure !== null) throw corrupt('zstd', failure)
+        if (failure !== null) throw corrupt('zstd', isProduced ? explainRefusal(frame, failure) : failure)
         at = bytes.length - stream.unread
         length += room - stream.roomLeft
         if (stream.roomLeft < room) yield target.subarray(0, room - stream.roomLeft)
@@ -111,6 +111,13 @@ export function* zstdPieces(source: Uint8Array, isProduced: boolean): Generator<
   } finally {
     stream.close()
   }
+}
+
+/** The decoder blames a large window on a lack of memory, which more memory would not cure. */
+function explainRefusal({ windowBytes }: Frame, failure: string): string {
+  if (windowBytes <= 2 ** KAFKA_WINDOW_LOG_MAX) return failure
+  const remedy = `Set the producer's window log to ${KAFKA_WINDOW_LOG_MAX} or less`
+  return `its window of ${Math.ceil(windowBytes / 2 ** 20)} MiB is larger than Kafka allows. ${remedy}`
 }
 
 /** Compresses `source` into one frame. `level` is from -131072 (fastest) to 22 (smallest). */

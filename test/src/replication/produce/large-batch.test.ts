@@ -89,7 +89,7 @@ test('the node logs once why a small or large batch gets UNKNOWN_SERVER_ERROR', 
     }
     const warnings = logger.lines.filter(({ level }) => level === 'warn')
     assert.equal(warnings.length, 1)
-    assert.match(JSON.stringify(warnings[0]), /Invalid zstd data: Frame requires too much memory/)
+    assert.match(JSON.stringify(warnings[0]), /Invalid zstd data: its window of \d+ MiB .* window log to 27/)
   }
 })
 
