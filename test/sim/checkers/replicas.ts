@@ -6,6 +6,7 @@ import type { MetadataRecord } from '#src/metadata/record.js'
 import { RECREATED_TOPIC, SEGMENTS_TOPIC } from '../tiered-plan.js'
 import type { World } from '../world.js'
 import { type PartitionHistory, Violation } from './history.js'
+import { splitPartition } from './logs.js'
 
 /** The logs of these topics lose their first segments, and no history of clients tells how many. */
 const PRUNED_TOPICS = ['__share_group_state', RECREATED_TOPIC]
@@ -29,6 +30,8 @@ interface Doubt {
  * No election excuses a loss; see losses.ts.
  */
 export class ReplicaChecker {
+  /** The topics that have always synced every write, even if others do not. A power failure leaves no doubt on them. */
+  readonly syncedTopics = new Set([SEGMENTS_TOPIC])
   readonly #world: World
   /** Nodes that lost power since they were last in sync, by partition. */
   readonly #doubtful = new Map<string, Map<number, Doubt>>()
@@ -48,7 +51,7 @@ export class ReplicaChecker {
   powerLost(nodeId: number, isDiskGone: boolean): void {
     const { logs, coverage, plan } = this.#world
     for (const [partition, log] of logs.partitionsOf(nodeId)) {
-      const isFlushed = plan.isFlushed || partition.startsWith(SEGMENTS_TOPIC)
+      const isFlushed = plan.isFlushed || this.syncedTopics.has(splitPartition(partition)[0])
       if (!isDiskGone && (log.syncedEnd === log.end || isFlushed)) continue
       coverage.count('power failure with unsynced records')
       this.#doubtfulOf(partition).set(nodeId, { brokerEpoch: this.#brokerEpoch(nodeId) })

@@ -90,7 +90,12 @@ export class MirrorWorld {
         this.target.logs.compactedTopics.add(name)
       for (const at of partitions.keys()) this.target.history.partition(name, at).willDelete(Infinity)
       // The option of a topic replaces that of the nodes.
-      if (Number(options.get('flush.messages')) > 1) Object.assign(this.target.plan, { isFlushed: false })
+      const { syncedTopics } = this.target.replicas
+      if (Number(options.get('flush.messages')) > 1) {
+        Object.assign(this.target.plan, { isFlushed: false })
+        syncedTopics.delete(name)
+      } else if (this.mirrorPlan.target.isFlushed && !this.#topicPlans.some(one => one.name === name))
+        syncedTopics.add(name)
       const allowsUnclean = options.get('unclean.leader.election.enable') === 'true'
       if (this.#topicPlans.some(one => one.name === name && one.allowsUnclean === allowsUnclean)) continue
       const size = { partitions: partitions.length, replicationFactor: partitions[0]!.replicas.length }
