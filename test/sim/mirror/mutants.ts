@@ -83,7 +83,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a checkpoint does not wait for its records',
     breaks: 'promoted transactions are whole',
     episode: 'checkpoint',
-    seed: 15,
+    seed: 41,
     edits: [
       { file: 'src/tools/mirror/source/cut-search.js', find: 'this.#logs.every(isStored)', put: 'true' },
       { file: 'src/tools/mirror/checkpoints.js', find: 'unstored !== undefined', put: 'false' },
@@ -189,7 +189,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'a topic can be read during its restore',
     breaks: 'a restored topic is whole',
     episode: 'restore',
-    seed: 1,
+    seed: 4,
     edits: [
       {
         file: 'src/replication/partition/partition.js',
@@ -242,7 +242,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror takes empty answers for the empty tail of a table',
     breaks: 'a promotion misses nothing',
     episode: 'empty-answers',
-    seed: 142,
+    seed: 245,
     edits: [
       {
         file: 'src/tools/transfer/source/empty-tail.js',
@@ -342,7 +342,7 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
     name: 'the mirror appends a new topic without an id to the old one',
     breaks: 'a copy equals its source',
     episode: 'old-brokers',
-    seed: 19,
+    seed: 62,
     edits: [
       { file: 'src/tools/mirror/source/history-check.js', find: 'found.lastRecord === last.lastRecord', put: 'true' },
     ],
@@ -378,7 +378,8 @@ export const MUTANTS: readonly EpisodeMutant<Episode>[] = [
   {
     name: 'the mirror takes an unreadable group for a deleted one',
     breaks: 'each problem has a cause',
-    seed: 2191,
+    episode: 'hidden-groups',
+    seed: 3,
     edits: [{ file: 'src/tools/mirror/checkpoints.js', find: ' || isUnread(row.group)', put: '' }],
   },
   {

@@ -42,7 +42,7 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
   {
     ...DAMAGE,
     name: 'repairs a segment on a nearly full disk',
-    seed: 28,
+    seed: 47,
     file: 'src/repair/obstacles.js',
     find: 'usableBytes >= needed',
     put: 'true',

@@ -27,6 +27,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: skips the replay',
+    seed: 4,
     file: 'storage/directory/log-directory.js',
     find: '() => replayJournal(',
     put: '() => true ? null : replayJournal(',
@@ -35,7 +36,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: is removed before the replayed segments are synced',
-    seed: 23,
+    seed: 33,
     file: 'storage/directory/finish-replay.js',
     find: 'for (const range of replay.written)',
     put: 'for (const range of [])',
@@ -43,6 +44,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'journal: keeps the entries of a truncated segment',
+    seed: 3,
     file: 'storage/log/log-journal.js',
     find: 'segment.beforeRewrite(() => this.#release(journaled));',
     put: '',

@@ -218,7 +218,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'writes transaction markers before the decision is replicated',
-    seed: 8,
+    seed: 15,
     file: 'src/coordinator/shard.js',
     find: 'if (this.#nextOffset <= this.#committedOffset) {',
     put: "if (this.#kind.topic === '__transaction_state' || this.#nextOffset <= this.#committedOffset) {",
