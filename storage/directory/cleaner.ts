@@ -33,6 +33,8 @@ export interface LogCleanerOptions {
 
 /** The cleaner yields to the event loop after it has planned this many logs. */
 const PLANS_PER_SLICE = 200
+/** For this long, the result of planning all logs decides the order of the rounds. */
+const AGENDA_MS = 1000
 /**
  * The first pause before an uncleanable log is tried again. The pause doubles after each failure, because each attempt
  * may read the whole log.
@@ -93,6 +95,9 @@ export class LogCleaner {
   readonly #horizons = new WeakMap<PartitionLog, { readonly firstMs: number; readonly rewrites: number }>()
   /** Whether the next round is for the log that is most overdue, instead of the dirtiest one. */
   #isOverdueTurn = false
+  /** The logs that needed a round when all were last planned, and have not had it yet. */
+  #agenda: Choice[] = []
+  #agendaMs = -Infinity
   #isRunning = false
 
   constructor(options: LogCleanerOptions) {
@@ -130,29 +135,44 @@ export class LogCleaner {
   async #choose(nowMs: number, expiryMs: number): Promise<Choice | null> {
     const { directory, pace } = this.#options
     if (directory.offline !== null) return null
-    let dirtiest: Choice | null = null
-    let mostOverdue: Choice | null = null
+    const next = Math.abs(nowMs - this.#agendaMs) < AGENDA_MS ? await this.#takeNext(nowMs, expiryMs) : null
+    if (next !== null) return next
+
+    this.#agenda = []
+    this.#agendaMs = nowMs
     for (const [index, log] of this.#compactedLogs().entries()) {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
-      const failure = this.#failures.get(log)
-      const passed = log.state.damagedSegments
-      if (failure !== undefined && passed.length <= failure.passedCount && !isRetryDue(failure, nowMs)) continue
-      // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's
-      // latest record and each transaction's outcome.
-      if (!passed.every(one => this.#mayPass(log, one)) || log.state.integrity.isDoubted || log.state.isCompacting)
-        continue
-      const choice = await this.#consider(log, passed, nowMs, expiryMs)
-      if (choice === null) continue
-      if (choice.plan.dirtyRatio > (dirtiest?.plan.dirtyRatio ?? -1)) dirtiest = choice
-      if (choice.dueMs <= expiryMs && choice.dueMs < (mostOverdue?.dueMs ?? Infinity)) mostOverdue = choice
+      const choice = await this.#consider(log, nowMs, expiryMs)
+      if (choice !== null) this.#agenda.push(choice)
     }
-    // Take turns, so that busy logs cannot keep an idle one from its deadline, nor short deadlines starve other logs.
-    this.#isOverdueTurn = !this.#isOverdueTurn
-    return this.#isOverdueTurn ? (mostOverdue ?? dirtiest) : dirtiest
+    return this.#takeNext(nowMs, expiryMs)
+  }
+
+  /** Takes the most urgent log from the agenda, and plans it again, because it may have changed meanwhile. */
+  async #takeNext(nowMs: number, expiryMs: number): Promise<Choice | null> {
+    while (this.#agenda.length > 0) {
+      const dirtiest = this.#agenda.reduce((best, one) => (one.plan.dirtyRatio > best.plan.dirtyRatio ? one : best))
+      const earliest = this.#agenda.reduce((best, one) => (one.dueMs < best.dueMs ? one : best))
+      // Take turns, so that busy logs cannot keep an idle one from its deadline, nor short deadlines starve other logs.
+      this.#isOverdueTurn = !this.#isOverdueTurn
+      const taken = this.#isOverdueTurn && earliest.dueMs <= expiryMs ? earliest : dirtiest
+      this.#agenda.splice(this.#agenda.indexOf(taken), 1)
+      const choice = await this.#consider(taken.log, nowMs, expiryMs)
+      if (choice !== null) return choice
+    }
+    return null
   }
 
   /** Returns the round that a log needs now, or null. Rolls the log's active segment if that is due. */
-  async #consider(log: PartitionLog, passed: Segment[], nowMs: number, expiryMs: number): Promise<Choice | null> {
+  async #consider(log: PartitionLog, nowMs: number, expiryMs: number): Promise<Choice | null> {
+    const { damagedSegments: passed, integrity, isCompacting } = log.state
+    const failure = this.#failures.get(log)
+    if (failure !== undefined && passed.length <= failure.passedCount && !isRetryDue(failure, nowMs)) return null
+    // Skip a log that has damaged batches or may have lost some. Compaction needs all batches to find each key's latest
+    // record and each transaction's outcome.
+    if (!passed.every(one => this.#mayPass(log, one)) || integrity.isDoubted || isCompacting) return null
+    if (!log.config.cleanupPolicy.compact) return null
+
     let plan = await this.#plan(log, expiryMs)
     if (plan !== null && this.#rollIfDue(log, plan, nowMs, expiryMs)) plan = await this.#plan(log, expiryMs)
     if (plan === null) return null
