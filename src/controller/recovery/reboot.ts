@@ -7,6 +7,7 @@
  *    marks the registration as *rebooted*.
  * 3. The claim is only the word of a disk, which may have ignored syncs, or may be a copy from earlier in the same run.
  *    So a rebooted replica never leads until its log has been compared with another one (`unclean-recovery.ts`).
+ *    The only replica of a partition leads at once: it would lead in any case, and nothing shows that it lost a record.
  * 4. The mark survives further restarts. The controller removes it when the broker has left all ELRs, usually by
  *    joining the ISRs.
  */
@@ -37,14 +38,11 @@ export function acceptSyncClaim(
   return claim.brokerEpoch === previous?.epoch || claim.brokerEpoch === findRebootEpoch(previous) ? claim : null
 }
 
-/** Selects the partitions in which a claim keeps a replica eligible. Their logs must be comparable. */
+/** Selects the partitions in which a claim keeps a replica eligible. All replicas must report their logs. */
 export function coveredBy({ cluster, topics }: MetadataImage, claim: SyncClaim | null): PartitionFilter {
   if (claim === null) return () => false
   const unsynced = new Set(claim.unsyncedTopics.flatMap(name => topics.byName(name)?.partitions ?? []))
-  return partition =>
-    !unsynced.has(partition) &&
-    partition.replicas.length > 1 &&
-    partition.replicas.every(id => reportsLogEnds(cluster.broker(id)))
+  return partition => !unsynced.has(partition) && partition.replicas.every(id => reportsLogEnds(cluster.broker(id)))
 }
 
 /** Builds the record that removes the mark of a rebooted broker, if no election can depend on its claim any more. */

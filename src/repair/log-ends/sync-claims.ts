@@ -55,9 +55,9 @@ export class SyncClaims implements MetadataSubscriber {
   onMetadata(delta: MetadataDelta, image: MetadataImage): void | Promise<void> {
     const hasGrown = this.#noteUnsynced(delta, image)
 
-    // A broker is unfenced only after it has reported its damaged replicas. A lone broker has no use for a claim.
+    // A broker is unfenced only after it has reported its damaged replicas.
     const { epoch, fenced } = image.cluster.broker(this.#parts.nodeId) ?? { epoch: -1, fenced: true }
-    if (!fenced && epoch > this.#claimedEpoch && image.cluster.brokers.size > 1 && this.#unsynced !== null) {
+    if (!fenced && epoch > this.#claimedEpoch && this.#unsynced !== null) {
       this.#claimedEpoch = epoch
       this.#claiming = this.#claiming.then(() => this.#claim(epoch))
     }

@@ -535,7 +535,15 @@ test('a claim keeps no place in the ELR of a partition whose logs cannot be comp
   const withKafka = new Outage({ kafka: [3] })
   withKafka.startSynced(2, 9)
   assert.deepEqual(withKafka.partition.elr, [3])
-  const single = new Outage({ replicas: [1] })
-  single.register(1, 'rebooted', { brokerEpoch: single.broker(1).epoch, unsyncedTopics: [] })
-  assert.deepEqual(single.partition.elr, [])
+})
+
+test('the only replica is elected cleanly after a power failure, but only if a claim covers its topic', () => {
+  const electionAfter = (unsyncedTopics: string[]) => {
+    const outage = new Outage({ replicas: [1] })
+    outage.register(1, 'rebooted', { brokerEpoch: outage.broker(1).epoch, unsyncedTopics })
+    outage.controller.heartbeat(1)
+    return { leader: outage.partition.leader, isClean: outage.partition.leaderRecoveryState === 0 }
+  }
+  assert.deepEqual(electionAfter([]), { leader: 1, isClean: true })
+  assert.deepEqual(electionAfter(['t']), { leader: 1, isClean: false })
 })
