@@ -1,10 +1,10 @@
 import { join } from 'node:path'
 import { findOrBuild } from '../../releases/builds.js'
-import { discard } from '../brokers.js'
+import { DEFAULT_SYNCS, discard } from '../brokers.js'
 import { CpuMeter } from '../cluster/cpu-meter.js'
 import { type Cluster, type Name, portsOf, startNodesWith } from '../cluster/nodes.js'
 import { createTopic } from '../cluster/producer.js'
-import { BESIDE, readFlags, turnFlags } from '../flags.js'
+import { BESIDE, EXCEPT, readFlags, turnFlags } from '../flags.js'
 import { describeRounds } from '../page.js'
 import { measureInTurn, type Readings } from '../production/rounds.js'
 import { compileLoad, printRows, publishRows, type Row, temporaryFolder } from '../table.js'
@@ -12,9 +12,9 @@ import { isSelected, runLoad } from '../works.js'
 import { Application, installLibrary, type Library } from './application.js'
 
 const ABOUT = `Compares the CPU time that three nodes need for a few small records at a time. Nodes and clients have
-their default settings. Words for --only: librdkafka, kafkajs.`
+their default settings, so only Ottla syncs. Words for --only: librdkafka, kafkajs, "100 records" and so on.`
 
-const FLAGS = { ...turnFlags(4, 60), beside: BESIDE }
+const FLAGS = { ...turnFlags(4, 60), beside: BESIDE, except: EXCEPT }
 
 const PARTITIONS = 30
 /** The rates in records per second. They descend, so that each row also warms the brokers up for the next. */
@@ -35,12 +35,16 @@ export async function everydayBench(args: readonly string[]): Promise<void> {
   const { rounds, seconds, warm, only, beside } = values
   const folder = temporaryFolder()
   const load = compileLoad(folder)
-  const start = (name: Name, main?: string) => startNodesWith(name, join(folder, name), () => ({}), main)
+  const start = (name: Name, main?: string) =>
+    startNodesWith(name, join(folder, name), () => (name === 'Kafka' ? {} : DEFAULT_SYNCS), main)
   const clusters = [start('Ottla'), ...(values['skip-kafka'] ? [] : [start('Kafka')])]
   if (beside !== undefined) clusters.push(start('Earlier', (await findOrBuild(beside)).main))
 
   const rows: Row[] = []
-  for (const [library, rates] of RATES.filter(([name]) => isSelected(name, values))) {
+  for (const [library, allRates] of RATES) {
+    const workOf = (rate: number) => `${library}, ${rate.toLocaleString('en')} records/s`
+    const rates = allRates.filter(rate => isSelected(workOf(rate), values))
+    if (rates.length === 0) continue
     const sides: Side[] = []
     try {
       for (const cluster of clusters) sides.push(await connect(cluster, library, load))
@@ -49,7 +53,7 @@ export async function everydayBench(args: readonly string[]): Promise<void> {
       for (const { name, application } of sides)
         await application.run(WARM_RATE, warmSeconds / (name === 'Kafka' ? 1 : 2))
       for (const rate of rates) {
-        const work = `${library}, ${rate.toLocaleString('en')} records/s`
+        const work = workOf(rate)
         rows.push(...printRows(await measureInTurn(work, sides, rounds, side => measureRound(side, rate, seconds))))
       }
     } finally {
@@ -58,7 +62,7 @@ export async function everydayBench(args: readonly string[]): Promise<void> {
   }
   for (const cluster of clusters) await discard(cluster)
   const method = `${describeRounds(rounds)} of ${seconds} s, after ${warm} s of warm-up for Kafka`
-  publishRows(null, rows, method, only === '')
+  publishRows(null, rows, method, only === '' && values.except === '')
 }
 
 async function connect(cluster: Cluster, library: Library, load: string): Promise<Side> {
