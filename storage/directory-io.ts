@@ -5,7 +5,7 @@ import { type FileCalls, type FileSteps, runJobNow } from './file-job.js'
  * Where the I/O of a log directory runs (`log.dir.io.mode`):
  *
  *   inline     on the event loop, except for syncs and reads of old records
- *   adaptive   in the queue of the directory, except for appends while the directory is fast
+ *   adaptive   in the queue of the directory, except for appends of logs that do not sync, while the directory is fast
  *   queued     always in the queue
  */
 export type IoMode = 'inline' | 'adaptive' | 'queued'
@@ -21,6 +21,9 @@ export interface BufferSource {
   /** Returns true if the caller may keep `bytes` instead of copying them. It must then `give` them back. */
   share?(bytes: Uint8Array): boolean
 }
+
+/** Calls `wake` after `ms`. It must not keep the process alive. */
+export type StartTimer = (ms: number, wake: () => void) => void
 
 /** The current I/O load of a directory. Times are monotonic ms; each `...Since` is Infinity while idle. */
 export interface IoLoad {
@@ -46,7 +49,8 @@ export interface IoLoad {
  * crash had happened a little earlier. The exception is housekeeping (`replaceFileAsync`, and renames to `.deleted`),
  * which appends may overtake. Callers must follow one rule:
  *
- *   Nothing may be promised to another process, or to another directory, before `whenWritten` has resolved.
+ *   Nothing may be promised to another process, or to another directory, before `whenWritten` has resolved,
+ *   or, for appends, before the journal has them.
  *
  * The rule also applies to `replaceFile` and `syncNow`, whose changes are durable on return only in inline mode.
  */
@@ -61,6 +65,8 @@ export interface DirectoryIo {
   doubtfulFrom: number
   /** Whether the queue has reached its limit. The limit is not enforced: heavy writers must await `whenRoom`. */
   readonly isFull: boolean
+  /** Whether the journal is about to fill up. Many waiting syncs then share one, as with `shareSyncs`. */
+  isCheckpointLate: () => boolean
   /** Called with the duration of each operation that ran off the event loop. */
   onTime: ((kind: IoKind, elapsedMs: number) => void) | null
   /** Called when an inline append has blocked the event loop. `device` is already 'doubtful'. */
@@ -71,6 +77,8 @@ export interface DirectoryIo {
    * (`replaceFileAsync`, and renames to `.deleted`).
    */
   isWritten(folder: string): boolean
+  /** Like `isWritten`, but ignores appends too. */
+  hasOnlyAppends(folder: string): boolean
   /**
    * Resolves when the operations that are now queued for the folder are done. Does not wait for housekeeping
    * (`replaceFileAsync`, and renames to `.deleted`). Rejects with a disk error.
@@ -144,9 +152,11 @@ export function inlineIo(disk: Disk): DirectoryIo {
     doubtfulFrom: Infinity,
     isFull: false,
     mustNotWait: false,
+    isCheckpointLate: () => false,
     onTime: null,
     onBlocked: null,
     isWritten: () => true,
+    hasOnlyAppends: () => true,
     whenWritten: () => done,
     whenAllWritten: () => done,
     whenRoom: () => done,

@@ -179,6 +179,8 @@ export interface File {
    * and the caller must not change the file in between.
    */
   reserveInline?(): boolean
+  /** Like `appendFrom`, for bytes that the journal makes durable. The write queue holds them back for a while. */
+  appendBehind?(buffer: Buffer, start: number, end: number): void
   /** Like `append` for the bytes `buffer[start, end)`, so that the caller need not create a view. */
   appendFrom(buffer: Uint8Array, start: number, end: number): void
   /** Writes bytes at any position. A file that goes through the write queue does not support that. */

@@ -537,8 +537,10 @@ export class BrokerRole {
 
     // The page cache id must change if a directory is replaced by a copy. The lock file is a good marker for that,
     // because no process writes or renames it.
-    const files = data.filter(({ offline }) => offline === null).map(({ path }) => `${path}/${lockName}`)
-    const reporting = reportingFeature(ports.pageCacheId?.(files) ?? null)
+    const online = data.filter(({ offline }) => offline === null)
+    const cacheId = ports.pageCacheId?.(online.map(({ path }) => `${path}/${lockName}`)) ?? null
+    // The page cache alone does not have all that a killed process acknowledged: the last records are in the journal.
+    const reporting = reportingFeature(online.every(one => one.hasDurableWrites) ? cacheId : null)
     const integrity = () => integrityFeature(findLineageId(this.#image().cluster.broker(node.nodeId)) ?? incarnationId)
 
     const registration = () => ({

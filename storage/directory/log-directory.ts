@@ -1,7 +1,7 @@
 import { formatPartitionMetadata, type Offsets, readPartitionMetadata } from '../checkpoints/checkpoint.js'
 import type { Lineage } from '../checkpoints/lineage.js'
 import { runToEnd } from '../control-flow.js'
-import { type BufferSource, type DirectoryIo, type IoMode, inlineIo } from '../directory-io.js'
+import { type BufferSource, type DirectoryIo, type IoMode, inlineIo, type StartTimer } from '../directory-io.js'
 import { type DirectoryEntry, type Disk, hasCode, type Lock } from '../disk.js'
 import { makeDurableDirectory } from '../durable-directory.js'
 import { kindOf, remedyFor } from '../file-errors.js'
@@ -57,6 +57,7 @@ export interface LogDirectoryOptions {
     readonly mode: IoMode
     readonly now: () => number
     readonly wallTime: () => number
+    readonly after: StartTimer
     readonly buffers?: BufferSource
     readonly queueBytesMax?: number
   }
@@ -268,7 +269,7 @@ export class LogDirectory {
 
     // On a full disk, the rest of the start needs the journal's space. A journal that shows a loss must stay until the
     // controller has learned of that loss.
-    if (result === null || !this.#hasDurableWrites || !this.#environment.journal.isShortOfSpace) return
+    if (result === null || !this.#hasDurableWrites || !this.#environment.journal.space.isShort) return
     const { path, setAside } = this
     this.#guarded('syncing the replayed records', () => finishReplay(inlineIo(this.#system), path, setAside, result, 0))
     this.#replay = null
@@ -533,7 +534,7 @@ export class LogDirectory {
 
   /** Lets the journal give its space back if the disk has filled up, or take more again. */
   watchSpace(): void {
-    this.#environment.journal.watchSpace()
+    this.#environment.journal.space.watch()
   }
 
   /** Writes the recovery points of all logs. Resolves when the file is durable. */

@@ -1,6 +1,8 @@
-import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, PART_BYTES_MAX, toBlocks } from './frame.js'
+import { strict as assert } from 'node:assert'
+import { ENTRY_OVERHEAD_BYTES, FRAME_HEADER_BYTES, FrameBuilder, toBlocks } from './frame.js'
 import type { JournalFile } from './journal-file.js'
 import { type JournalUser, Parts } from './parts.js'
+import { JournalSpace } from './space.js'
 
 export interface JournalOptions {
   /** The largest size of a part: a multiple of 16 KiB. The other limits follow from it. */
@@ -9,11 +11,6 @@ export interface JournalOptions {
   readonly newSalt?: () => string
 }
 
-const PART_BYTES_MIN = 64 * 1024
-/** Little free space makes the parts smaller, so that all 16 of them take at most a sixteenth of it. */
-const PARTS_PER_ROOM = 256
-/** The free space is measured before the file grows, and whenever the logs have grown by this much or by a part. */
-const UNMEASURED_BYTES_MAX = 4 * 1024 * 1024
 const FRAMES_PER_PART = 4
 /** That is usually 256 KiB. Writing more bytes twice would take longer than syncing their own file. */
 const ENTRIES_PER_PART = 32
@@ -30,6 +27,32 @@ const GROWTH_BYTES_MAX = 1024 * 1024
  */
 const TIDIES_MAX = 10
 
+/**
+ * What the journal is doing with its file.
+ *
+ *   idle --an entry--> preparing --> writing --> preparing or idle      any state --a failure--> stopped
+ *   idle --no entry is needed--> removing --> preparing or idle
+ */
+type Status =
+  | { readonly state: 'idle' }
+  | { readonly state: 'preparing' | 'removing' }
+  | { readonly state: 'writing'; readonly write: Promise<void> }
+  | { readonly state: 'stopped'; readonly reason: Error }
+
+const NEXT_STATES: Readonly<Record<Status['state'], readonly Status['state'][]>> = {
+  idle: ['preparing', 'removing', 'stopped'],
+  preparing: ['preparing', 'writing', 'idle', 'stopped'],
+  writing: ['preparing', 'idle', 'stopped'],
+  removing: ['preparing', 'idle', 'stopped'],
+  stopped: [],
+}
+
+/** The frame that collects entries. `written` settles when it is on the device. */
+interface OpenFrame {
+  readonly builder: FrameBuilder
+  readonly written: PromiseWithResolvers<void>
+}
+
 const done = Promise.resolve()
 
 /**
@@ -40,58 +63,51 @@ const done = Promise.resolve()
  * removes its file. The next file has smaller parts. If not even the smallest ones fit, logs sync their own files.
  */
 export class Journal {
+  readonly space: JournalSpace
   readonly #file: JournalFile
-  readonly #partBytesMax: number
   readonly #newSalt: () => string
   /** Takes the directory offline, and returns the error for the callers. */
   readonly #fail: (cause: unknown) => Error
-  /** The space that would be free without the journal, as last measured. */
-  #roomBytes: number
-  #unmeasuredBytes = 0
-  #measuring: Promise<void> | null = null
-  /** It changes only while there is no file. */
-  #partBytes = 0
+  #status: Status = { state: 'idle' }
+  /** Resolves when the journal is idle or stopped again. */
+  #ended = done
+  /** It is replaced only while there is no file. */
   #parts: Parts
-  /** The frame that collects entries, and the one whose buffer the running write uses. Both are made on demand. */
-  #open: FrameBuilder | null = null
-  #spare: FrameBuilder | null = null
-  /** Settles when the open frame is on the device; null while that frame is empty. */
-  #written: PromiseWithResolvers<void> | null = null
+  /** Null while no entry waits for a write. An idle journal has none. */
+  #open: OpenFrame | null = null
+  /** The builders of written frames, for reuse. */
+  readonly #spare: FrameBuilder[] = []
+  /** Resolves when the checkpoint has caught up; null while no entry waits for that. */
+  #caughtUp: PromiseWithResolvers<void> | null = null
   /** The sequence of the open frame. The header of the file has 0. */
   #sequence = 1
   /** A replay after a power failure would ignore the frames before this sequence. */
   #firstReplayed = 1
   #entries = 0
-  #entriesAtTidy = 0
-  /** How often `tidy` has found the current file. */
-  #tidies = 0
+  /** How often `tidy` has found the current file, and the number of the latest entry at its last call. */
+  readonly #tidied = { count: 0, entries: 0 }
   #salt = ''
-  /** Ends when there is nothing more to write; null while that is so. It never rejects. */
-  #running: Promise<void> | null = null
-  #writing = done
-  #failure: Error | null = null
 
   constructor(file: JournalFile, options: JournalOptions, fail: (cause: unknown) => Error) {
     this.#file = file
-    this.#partBytesMax = options.partBytes ?? PART_BYTES_MAX
     this.#newSalt = options.newSalt ?? (() => '')
     this.#fail = fail
-    this.#roomBytes = file.measureRoomNow()
-    this.#parts = this.#fitParts()
+    this.space = new JournalSpace(file, options.partBytes, () => this.#onMeasured())
+    this.#parts = new Parts(this.space.fit(), this.#sequence)
   }
 
   /** The most bytes that one entry may have. */
   get entryBytesMax(): number {
-    return this.#partBytes / ENTRIES_PER_PART
-  }
-
-  get isShortOfSpace(): boolean {
-    return this.#roomBytes < this.#partBytes * PARTS_PER_ROOM
+    return this.space.partBytes / ENTRIES_PER_PART
   }
 
   /** While the journal is full, logs must sync their own files. */
   get isFull(): boolean {
-    return this.#parts.isFull || this.isShortOfSpace || this.#failure !== null
+    return this.#parts.isFull || this.space.isShort || this.#isStopped
+  }
+
+  get isCheckpointLate(): boolean {
+    return this.#parts.isCheckpointLate
   }
 
   /** The number of the latest entry. */
@@ -104,15 +120,20 @@ export class Journal {
     return this.#sequence
   }
 
+  get #isStopped(): boolean {
+    return this.#status.state === 'stopped'
+  }
+
   /** Whether a replay could still use the entries of this frame. */
   mayReplay(sequence: number): boolean {
     return sequence >= this.#firstReplayed
   }
 
-  /** Returns null if the open frame has room for an entry, and otherwise a promise after which to ask again. */
+  /** Returns null if the journal can take an entry now, and otherwise a promise after which to ask again. */
   whenRoom(key: Buffer, length: number): Promise<void> | null {
-    const end = (this.#open?.length ?? FRAME_HEADER_BYTES) + ENTRY_OVERHEAD_BYTES + key.length + length
-    return end > this.#partBytes / FRAMES_PER_PART ? (this.#written?.promise ?? null) : null
+    if (this.#parts.isAheadOfCheckpoint) return (this.#caughtUp ??= Promise.withResolvers()).promise
+    const end = (this.#open?.builder.length ?? FRAME_HEADER_BYTES) + ENTRY_OVERHEAD_BYTES + key.length + length
+    return end > this.space.partBytes / FRAMES_PER_PART ? (this.#open?.written.promise ?? null) : null
   }
 
   /**
@@ -122,17 +143,19 @@ export class Journal {
   add(
     user: JournalUser,
     key: Buffer,
-    { position, length }: { readonly position: number; readonly length: number },
+    position: number,
+    length: number,
     copy: (target: Buffer, at: number) => boolean,
   ): Promise<void> | null {
-    const frame = (this.#open ??= new FrameBuilder())
-    const before = frame.length
-    const at = frame.add(key, position, length)
-    const end = frame.length
+    assert(!this.isFull && length <= this.entryBytesMax, 'the journal only borrows space: an entry does not fit')
+    const builder = this.#builder
+    const before = builder.length
+    const at = builder.add(key, position, length)
+    const end = builder.length
     // The entry counts only once it has all of its bytes.
-    frame.length = before
-    if (!copy(frame.buffer, at)) return null
-    frame.length = end
+    builder.length = before
+    if (!copy(builder.buffer, at)) return null
+    builder.length = end
     this.#parts.pin(user, ++this.#entries)
     return this.#schedule()
   }
@@ -140,125 +163,138 @@ export class Journal {
   /** Notes that a log has synced the bytes of its entries up to the number `entry`, with the names of its files. */
   settle(user: JournalUser, entry: number): void {
     this.#parts.unpin(user, entry)
-    if (this.#tidies >= TIDIES_MAX || this.isShortOfSpace) this.#removeIfUnused()
-  }
-
-  /** Call this for each append to any log of the directory. */
-  noteAppended(bytes: number): void {
-    this.#unmeasuredBytes += bytes
-    if (this.#unmeasuredBytes >= Math.min(UNMEASURED_BYTES_MAX, this.#partBytes)) this.watchSpace()
+    if (!this.#parts.isAheadOfCheckpoint) this.#wakePaced()
+    if (this.#tidied.count >= TIDIES_MAX || this.space.isShort) this.#removeIfUnused()
   }
 
   /** Durably voids all entries of a segment. In inline mode, that is done on return, and the result is null. */
   release(key: Buffer): Promise<void> | null {
-    if (this.#failure !== null) throw this.#failure
-    this.#open ??= new FrameBuilder()
-    this.#open.add(key, 0, 0)
+    this.#throwIfStopped()
+    this.#builder.add(key, 0, 0)
     const written = this.#schedule()
     if (!this.#file.isInline) return written
 
-    const waiting = this.#written
+    const [frame, status] = [this.#open, this.#status]
     try {
       this.#create()
       const { position, chunks, onWritten } = this.#takeFrame()
       this.#file.writeNow(position, chunks)
       // The system reports a failed sync only once, and the write in progress may have got that report.
-      this.#writing.then(onWritten, error => this.#onError(error, waiting))
+      const earlier = status.state === 'writing' ? status.write : done
+      earlier.then(onWritten, error => this.#onError(error, frame))
       return null
     } catch (error) {
-      throw this.#onError(error, waiting)
+      throw this.#onError(error, frame)
     }
   }
 
   /** Has all logs sync, so that no entry gets old. Removes the file if it was not used since the last call. */
   tidy(): void {
-    if (this.#file.size < 0 || this.#failure !== null) return
-    this.#tidies++
-    if (this.#entries === this.#entriesAtTidy) this.#removeIfUnused()
-    this.#entriesAtTidy = this.#entries
+    if (this.#file.size < 0 || this.#isStopped) return
+    this.#tidied.count++
+    if (this.#entries === this.#tidied.entries) this.#removeIfUnused()
+    this.#tidied.entries = this.#entries
     this.#parts.checkpoint(Infinity)
-  }
-
-  /** Call this often, because other programs may fill the disk too. */
-  watchSpace(): void {
-    this.#unmeasuredBytes = 0
-    // Without a file, the journal has no space to give back, and it measures again before it takes any.
-    if (this.#file.size >= 0 || this.#partBytes < this.#partBytesMax || this.isShortOfSpace) void this.#measure()
-  }
-
-  #measure(): Promise<void> {
-    return (this.#measuring ??= this.#file.measureRoom().then(roomBytes => {
-      this.#measuring = null
-      this.#roomBytes = roomBytes
-      if (this.isShortOfSpace && this.#failure === null) this.#parts.checkpoint(Infinity)
-      if (this.isShortOfSpace || this.#file.size < 0) this.#removeIfUnused()
-    }))
-  }
-
-  #fitParts(): Parts {
-    const fitting = 2 ** Math.floor(Math.log2(this.#roomBytes / PARTS_PER_ROOM))
-    this.#partBytes = Math.min(Math.max(fitting, PART_BYTES_MIN), this.#partBytesMax)
-    return new Parts(this.#partBytes, this.#sequence)
-  }
-
-  #removeIfUnused(): void {
-    if (this.#parts.hasUsers || this.#running !== null || this.#failure !== null) return
-    if (this.#file.size < 0) this.#parts = this.#fitParts()
-    else this.#running = this.#writeFrames(this.#remove())
   }
 
   /** Removes the file. Call this when all logs are synced and closed. */
   async close(): Promise<void> {
-    while (this.#running !== null) await this.#running
-    if (this.#failure !== null) throw this.#failure
+    while (this.#status.state !== 'idle' && !this.#isStopped) await this.#ended
+    this.#throwIfStopped()
     if (this.#file.size >= 0) await this.#remove()
   }
 
   /** Stops writing, and rejects the waiting callers. */
   stop(reason: Error): void {
-    this.#failure ??= reason
-    this.#written?.reject(this.#failure)
+    if (this.#isStopped) return
+    this.#enter({ state: 'stopped', reason })
+    this.#open?.written.reject(reason)
+    this.#wakePaced()
     this.#file.close()
   }
 
-  #schedule(): Promise<void> {
-    if (this.#written === null) {
-      this.#written = Promise.withResolvers<void>()
-      this.#written.promise.catch(() => {})
-      // Begin after the current event, so that all logs that it has appended to share the frame.
-      if (this.#running === null) this.#running = this.#writeFrames(done)
+  #enter(next: Status): void {
+    const { state } = this.#status
+    assert(NEXT_STATES[state].includes(next.state), 'the journal does one thing at a time')
+    assert(next.state !== 'idle' || this.#open === null, 'an idle journal has no entry that waits')
+    this.#status = next
+  }
+
+  #throwIfStopped(): void {
+    if (this.#status.state === 'stopped') throw this.#status.reason
+  }
+
+  #wakePaced(): void {
+    this.#caughtUp?.resolve()
+    this.#caughtUp = null
+  }
+
+  #onMeasured(): void {
+    if (this.space.isShort && !this.#isStopped) this.#parts.checkpoint(Infinity)
+    if (this.space.isShort || this.#file.size < 0) this.#removeIfUnused()
+  }
+
+  #removeIfUnused(): void {
+    if (this.#parts.hasUsers || this.#status.state !== 'idle') return
+    if (this.#file.size < 0) this.#parts = new Parts(this.space.fit(), this.#sequence)
+    else {
+      this.#enter({ state: 'removing' })
+      this.#ended = this.#writeFrames(this.#remove())
     }
-    return this.#written.promise
+  }
+
+  /** The builder that gets the next entry. */
+  get #builder(): FrameBuilder {
+    return this.#open?.builder ?? (this.#spare[0] ??= new FrameBuilder())
+  }
+
+  /** Call this when `#builder` has got an entry. Returns a promise for the write of its frame. */
+  #schedule(): Promise<void> {
+    if (this.#open !== null) return this.#open.written.promise
+    const { written } = (this.#open = { builder: this.#spare.shift()!, written: Promise.withResolvers<void>() })
+    written.promise.catch(() => {})
+    if (this.#status.state === 'idle') {
+      this.#enter({ state: 'preparing' })
+      // Begin after the current event, so that all logs that it has appended to share the frame.
+      this.#ended = this.#writeFrames(done)
+    }
+    return written.promise
   }
 
   async #writeFrames(after: Promise<void>): Promise<void> {
-    let written: PromiseWithResolvers<void> | null = null
+    let frame: OpenFrame | null = null
     try {
       await after
-      while (this.#written !== null && this.#failure === null) {
-        if (this.#parts.endOf(toBlocks(this.#open!.length)) > this.#file.size) await this.#measure()
+      while (this.#open !== null) {
+        this.#throwIfStopped()
+        this.#enter({ state: 'preparing' })
+        if (this.#parts.endOf(toBlocks(this.#open.builder.length)) > this.#file.size) await this.space.measure()
+        this.#throwIfStopped()
         // In inline mode, a release may have written the frame meanwhile.
-        written = this.#written
-        if (written === null || this.#failure !== null) break
+        frame = this.#open
+        if (frame === null) break
         const creating = this.#create()
         if (creating !== null) await creating
-        if (this.#failure !== null) break
+        this.#throwIfStopped()
+
         const { position, chunks, onWritten } = this.#takeFrame()
-        this.#writing = this.#file.write(position, chunks)
-        await this.#writing
+        const write = this.#file.write(position, chunks)
+        this.#enter({ state: 'writing', write })
+        await write
         onWritten()
       }
+      this.#throwIfStopped()
+      this.#enter({ state: 'idle' })
     } catch (error) {
-      this.#onError(error, written)
+      this.#onError(error, frame)
     }
-    this.#running = null
-    if (this.isShortOfSpace) this.#removeIfUnused()
+    if (this.space.isShort) this.#removeIfUnused()
   }
 
-  #onError(error: unknown, written: PromiseWithResolvers<void> | null): Error {
-    const failure = this.#failure ?? this.#fail(error)
+  #onError(error: unknown, frame: OpenFrame | null): Error {
+    const failure = this.#status.state === 'stopped' ? this.#status.reason : this.#fail(error)
     this.stop(failure)
-    written?.reject(failure)
+    frame?.written.reject(failure)
     return failure
   }
 
@@ -270,20 +306,22 @@ export class Journal {
 
   /** Ends the open frame, and returns what to write. */
   #takeFrame(): { position: number; chunks: Buffer[]; onWritten: () => void } {
-    const [frame, written, sequence, parts] = [this.#open!, this.#written!, this.#sequence++, this.#parts]
-    this.#open = this.#spare
-    this.#spare = frame
-    this.#written = null
+    const { builder, written } = this.#open!
+    const sequence = this.#sequence++
+    const parts = this.#parts
+    this.#open = null
 
-    const position = parts.place(sequence, toBlocks(frame.length))
+    const position = parts.place(sequence, toBlocks(builder.length))
     const { firstNeeded } = parts
-    const bytes = frame.finish({ sequence, firstNeeded, salt: this.#salt })
-    const [end, { size }] = [position + bytes.length, this.#file]
+    const bytes = builder.finish({ sequence, firstNeeded, salt: this.#salt })
+    const end = position + bytes.length
+    const { size } = this.#file
     const growth = Math.min(Math.max(size, GROWTH_BYTES_MIN), GROWTH_BYTES_MAX, parts.end - end)
-    const growsAhead = end > size && bytes.length < this.entryBytesMax && !this.isShortOfSpace
+    const growsAhead = end > size && bytes.length < this.entryBytesMax && !this.space.isShort
     const chunks = growsAhead ? [bytes, Buffer.alloc(growth)] : [bytes]
 
     const onWritten = (): void => {
+      this.#spare.push(builder)
       this.#firstReplayed = Math.max(this.#firstReplayed, firstNeeded)
       parts.free(firstNeeded)
       written.resolve()
@@ -292,11 +330,11 @@ export class Journal {
   }
 
   async #remove(): Promise<void> {
+    assert(this.#open === null, 'an idle journal has no entry that waits')
     const sequence = this.#sequence
-    this.#parts = this.#fitParts()
-    this.#tidies = 0
-    this.#open = null
-    this.#spare = null
+    this.#parts = new Parts(this.space.fit(), sequence)
+    this.#tidied.count = 0
+    this.#spare.length = 0
     await this.#file.remove()
     this.#firstReplayed = sequence
   }

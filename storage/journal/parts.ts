@@ -22,6 +22,8 @@ const PARTS_MAX = 15
  */
 const USERS_PER_PART = 16
 const WAITING_PARTS_MAX = 8
+/** The parts from this one on fill up only as fast as the checkpoint advances. */
+const PACED_PARTS_MIN = 11
 
 /**
  * Decides where in the file the next frame goes. The file consists of parts of equal size, which pass these states:
@@ -40,6 +42,8 @@ export class Parts {
   #count = 0
   /** Where the next frame goes if it fits into the last part. */
   #position = 0
+  /** The number of logs that the oldest part had when its checkpoint began, and `#fill` at that time. */
+  #begun: { readonly part: Part; readonly users: number; readonly fill: number } | null = null
 
   constructor(partBytes: number, firstSequence: number) {
     this.#partBytes = partBytes
@@ -48,6 +52,29 @@ export class Parts {
 
   get isFull(): boolean {
     return this.#needed.length >= PARTS_MAX
+  }
+
+  /** Whether a whole part has filled up since the oldest one should have been retired. */
+  get isCheckpointLate(): boolean {
+    return this.#needed.length > WAITING_PARTS_MAX + 1
+  }
+
+  /**
+   * Whether entries must wait for the checkpoint. A full journal would cost a sync per append, which slows the
+   * checkpoint further. So the last parts are handed out in equal shares, one for each log that syncs. Nobody waits for
+   * the last log, so that a single slow file does not stop the others.
+   */
+  get isAheadOfCheckpoint(): boolean {
+    const begun = this.#begun
+    if (this.#needed.length <= PACED_PARTS_MIN || begun === null || begun.part !== this.#needed[0]) return false
+    const from = Math.max(begun.fill, PACED_PARTS_MIN)
+    const { size } = begun.part.users
+    return size > 1 && this.#fill > from + (1 - size / begun.users) * (PARTS_MAX - 1.5 - from)
+  }
+
+  /** The number of needed parts. The last one counts by the share that it has filled. */
+  get #fill(): number {
+    return this.#needed.length - (this.end - this.#position) / this.#partBytes
   }
 
   get hasUsers(): boolean {
@@ -97,6 +124,9 @@ export class Parts {
 
   /** Asks the logs of the oldest `count` parts to sync. */
   checkpoint(count: number): void {
+    const part = this.#needed[0]!
+    if (this.#begun?.part !== part && this.#needed.length > 1)
+      this.#begun = { part, users: part.users.size, fill: this.#fill }
     const users = new Set(this.#needed.slice(0, count).flatMap(part => [...part.users.keys()]))
     for (const user of users) user.syncInBackground()
   }

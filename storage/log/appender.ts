@@ -1,6 +1,7 @@
 import * as batch from '#protocol/records/batch.js'
 import { coordinatorEpochOf, readControlMarker } from '#protocol/records/control.js'
 import { InvalidRecordError } from '#protocol/records/error.js'
+import type { File } from '../disk.js'
 import { LogError } from '../log-error.js'
 import type { ProducerSource } from '../producers/producer-entry.js'
 import type { EndedTransaction } from '../producers/producer-state.js'
@@ -8,7 +9,6 @@ import { baseOffsetAt, lastOffsetAt, leaderEpochAt, maxTimestampAt } from '../se
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
 import type { EpochEntry } from './epoch-history.js'
 import { expectAdvance, expectKnownGap, expectOrderedBounds } from './invariants.js'
-import { LastWrite } from './last-write.js'
 import type { LogConfig } from './log-config.js'
 import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
@@ -27,6 +27,9 @@ const NO_BYTES = Buffer.alloc(0)
 /** The Appender's leader epoch before any append. It cannot be -1, because legacy batches have that epoch. */
 const NO_EPOCH = -2
 
+/** On the event loop, through the directory's write queue, or through that queue after the journal has them. */
+type Route = 'inline' | 'queued' | 'behind'
+
 /**
  * Appends batches in two steps. Staging assigns offsets and updates leader epochs, indexes and producer state. Writing
  * appends all staged batches to the file with one system call and advances the log end offset. If the write fails,
@@ -34,7 +37,6 @@ const NO_EPOCH = -2
  */
 export class Appender {
   readonly recent = new RecentBatches()
-  readonly lastWrite: LastWrite
   readonly #state: LogState
   readonly #syncer: Syncer
   readonly #info: AppendInfo = {
@@ -62,13 +64,12 @@ export class Appender {
   #epochsBefore: EpochEntry[] | null = null
   #epoch = NO_EPOCH
   #isReady = false
-  /** Whether the staged batches will go through the directory's write queue instead of being written inline. */
-  #isQueued = false
+  /** How the staged batches will reach their file. */
+  #route: Route = 'inline'
 
   constructor(state: LogState, syncer: Syncer) {
     this.#state = state
     this.#syncer = syncer
-    this.lastWrite = new LastWrite(state.environment.lastWrites)
   }
 
   get bytes(): number {
@@ -108,8 +109,7 @@ export class Appender {
       if (environment.failure !== null) throw environment.offlineError()
       if (segment.file.size !== segment.size) throw new Error(`${segment.file.path} does not have the expected size`)
       segment.beforeWrite(this.#buffers[0]!, this.#starts[0]!, state.syncsWrites)
-      if (pieces === 1) segment.file.appendFrom(this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
-      else segment.file.append(this.#views())
+      this.#appendTo(segment.file)
       for (const transaction of this.#aborted) segment.aborted.append(transaction)
       if (this.#aborted.length > 0) state.abortedCheckpoint.noteChange()
     } catch (error) {
@@ -118,13 +118,27 @@ export class Appender {
     }
     state.bytesAppended += this.#bytes
     environment.bytesAppended += this.#bytes
-    environment.journal.noteAppended(this.#bytes)
+    environment.journal.space.noteAppended(this.#bytes)
     segment.noteWritten(this.#bytes, environment.bytesAppended)
-    const isSynced = state.config.flushMessages === 1
-    if (pieces === 1) this.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!, isSynced)
     state.logEndOffset = this.#stagedEnd
     state.producers.endOffset = this.#stagedEnd
     this.#clear()
+  }
+
+  #appendTo(file: File): void {
+    const [buffers, starts, ends] = [this.#buffers, this.#starts, this.#ends]
+    if (this.#route === 'behind') {
+      for (let index = 0; index < this.#pieces; index++)
+        file.appendBehind!(buffers[index]!, starts[index]!, ends[index]!)
+    } else if (this.#pieces === 1) file.appendFrom(buffers[0]!, starts[0]!, ends[0]!)
+    else file.append(this.#views())
+  }
+
+  /** A log that syncs every write waits for a thread anyway, so it has nothing to gain from blocking the event loop. */
+  #chooseRoute(segment: Segment): Route {
+    const { syncsEveryWrite, usesJournal } = this.#state
+    if (segment.reserveInline(!syncsEveryWrite)) return 'inline'
+    return syncsEveryWrite && usesJournal ? 'behind' : 'queued'
   }
 
   /** Another program has resized the file. Kafka's open descriptor would go on writing at the old end, so we do too. */
@@ -291,7 +305,7 @@ export class Appender {
       if (active.file.size !== active.size) this.#restoreSize(active)
       // Decide now whether the write will be queued. The response is built before the write happens, and must be held
       // back if the write is only queued.
-      this.#isQueued = active.file.reserveInline?.() === false
+      this.#route = this.#chooseRoute(active)
     }
     const index = this.#pieces++
     this.#buffers[index] = buffer
@@ -351,7 +365,7 @@ export class Appender {
     info.batchCount = batches
     info.isDuplicate = false
     info.needsSync = this.#stagedEnd - state.durableEnd >= state.config.flushMessages
-    info.isQueued = this.#isQueued && bytes > 0
+    info.isQueued = this.#route !== 'inline' && !info.needsSync && bytes > 0
     return info
   }
 

@@ -13,7 +13,6 @@ import { DamageError } from '../segment/damage.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
-import { WriteRing } from './last-write.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
@@ -50,6 +49,10 @@ const INDEX_PAGES_MAX = 512
 /** The size of the buffer for batch headers. One read covers many small batches, and is still cheap. */
 const SCRATCH_BYTES = 8192
 
+/** How many logs sync in the background at a time: usually, and while the journal is about to fill up. */
+const SYNCS_MAX = 2
+const LATE_SYNCS_MAX = 256
+
 /** Matches the files of a partition's segments. The metadata log has its own repair. */
 const SEGMENT_FILE = /(?<!__cluster_metadata-0)[/\\]\d{20}\.(log|index|timeindex|txnindex)$/
 
@@ -63,7 +66,6 @@ export class LogEnvironment {
   readonly scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
   /** A shared cursor that reads batch headers into `scratch`. Only one caller may use it at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
-  readonly lastWrites = new WriteRing()
   /** A record is assumed to stay in the page cache until this many newer bytes have been appended. */
   readonly recentBytesMax: number = 1024 * 1024 * 1024
   readonly checkpointRecoveryPoints: () => void
@@ -76,8 +78,8 @@ export class LogEnvironment {
   readonly journal: Journal
   /** All directories of a node share it. */
   readonly producerLimit: ProducerLimit
-  /** Limits background syncs to two logs at a time, so that they do not slow down syncs that clients wait for. */
-  readonly backgroundSyncs = new Limiter(2)
+  /** Limits background syncs, so that they do not slow down the syncs that clients wait for. */
+  readonly backgroundSyncs = new Limiter(() => (this.journal.isCheckpointLate ? LATE_SYNCS_MAX : SYNCS_MAX))
   /** Called when a log gets a deadline for its next sync (`flush.ms`), or when that deadline may have changed. */
   onFlushDue: ((log: TimedFlush) => void) | null = null
   /**
@@ -116,6 +118,7 @@ export class LogEnvironment {
     this.setAside = new SetAsideStore(options.io, options.path)
     const file = new JournalFile(options.system, options.io, options.path)
     this.journal = new Journal(file, options.journal, cause => this.fail('writing the journal', cause))
+    options.io.isCheckpointLate = () => this.journal.isCheckpointLate
     this.#failure = options.failure ?? null
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored

@@ -1,10 +1,9 @@
 import { strict as assert } from 'node:assert'
 import { ignoreMissing } from '../disk.js'
 import { done as called, type FileCalls, type FileSteps } from '../file-job.js'
-import { logSuffix, metadataTopic, offsetName, partitionMetadataName } from '../file-names.js'
+import { logSuffix, offsetName, partitionMetadataName } from '../file-names.js'
 import type { JournalUser } from '../journal/parts.js'
 import type { Segment } from '../segment/segment.js'
-import type { LastWrite, SegmentRange } from './last-write.js'
 import type { LogState } from './log-state.js'
 import type { Syncer } from './syncer.js'
 
@@ -29,16 +28,15 @@ const done = Promise.resolve()
 /**
  * Makes the appends of one log durable: through the directory's journal if possible, and otherwise with a sync.
  *
- *   |-- synced in its files --|-- in written frames --|-- in later frames --|-- only in the page cache --|
+ *   |-- synced in its files --|-- in written frames --|-- in later frames --|-- only in memory --|
  *                       recovery point           durable end             covered                      log end
  *
- * An entry continues exactly where the covered bytes end, so a replay leaves no hole. It gets only bytes that have left
- * the write queue, so it never overtakes a change that had to be durable before them.
+ * An entry continues exactly where the covered bytes end, so a replay leaves no hole. Its bytes are usually still in
+ * the write queue. It overtakes only appends there, never a change that must be durable first, such as a truncation.
  */
 export class LogJournal implements JournalUser {
   readonly #state: LogState
   readonly #syncer: Syncer
-  readonly #lastWrite: LastWrite
   /** All bytes before this mark are synced or have entries; null after a crash, until the log is synced. */
   #covered: Mark | null
   /** Resolves when the latest entry is durable. */
@@ -47,10 +45,9 @@ export class LogJournal implements JournalUser {
   #journaled: Journaled[] = []
   #hasEnded = false
 
-  constructor(state: LogState, syncer: Syncer, lastWrite: LastWrite) {
+  constructor(state: LogState, syncer: Syncer) {
     this.#state = state
     this.#syncer = syncer
-    this.#lastWrite = lastWrite
     const isSynced = state.recoveryPoint >= state.logEndOffset && !state.active.isTruncationUnsynced
     this.#covered = isSynced ? this.#markEnd() : null
   }
@@ -63,13 +60,13 @@ export class LogJournal implements JournalUser {
 
   /** Resolves when all written batches would survive a power failure. */
   makeDurable(): Promise<void> {
-    const { environment, folder, place, topic, hasPlainName } = this.#state
-    if (topic === metadataTopic || !hasPlainName || folder.topicId === null) return this.#syncer.sync()
+    const { environment, folder, place, usesJournal } = this.#state
+    if (!usesJournal) return this.#syncer.sync()
     const end = this.#markEnd()
     // A replay creates no folder. All new logs share the one sync that their folders need.
     const whenWritten = () => environment.io.whenWritten(place.path)
     if (folder.isFolderDirty) return this.#coverAfter(folder.syncFolder().then(whenWritten), end)
-    return environment.io.isWritten(place.path) ? this.#cover(end) : this.#coverAfter(whenWritten(), end)
+    return environment.io.hasOnlyAppends(place.path) ? this.#cover(end) : this.#coverAfter(whenWritten(), end)
   }
 
   /** Call this when a sync of the log begins, and call the result when it has succeeded. */
@@ -159,10 +156,9 @@ export class LogJournal implements JournalUser {
   #add(journaled: Journaled, position: number, end: Mark): boolean {
     const state = this.#state
     const { journal } = state.environment
-    const range = { segment: end.segment, position, length: end.position - position }
-    const copy = (target: Buffer, at: number) =>
-      this.#lastWrite.copy(range, target, at) || this.#read(range, target, at)
-    const written = journal.add(this, journaled.key, range, copy)
+    const length = end.position - position
+    const copy = (target: Buffer, at: number) => this.#read(end.segment, position, length, target, at)
+    const written = journal.add(this, journaled.key, position, length, copy)
     if (written === null) return false
 
     journaled.sequence = journal.sequence
@@ -174,10 +170,10 @@ export class LogJournal implements JournalUser {
     return true
   }
 
-  /** Reads written bytes back. Returns false if that would block or has failed, so that the log is synced instead. */
-  #read({ segment, position, length }: SegmentRange, target: Buffer, at: number): boolean {
+  /** Reads appended bytes back. Returns false if that would block or has failed, so that the log is synced instead. */
+  #read(segment: Segment, position: number, length: number, target: Buffer, at: number): boolean {
     try {
-      const { file } = segment!
+      const { file } = segment
       const isInline = this.#state.environment.io.mode === 'inline'
       return file[isInline ? 'readInto' : 'readCached']!(target, at, length, position) === length
     } catch {

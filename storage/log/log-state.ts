@@ -206,6 +206,16 @@ export class LogState {
     return this.config.flushMessages !== Infinity || this.topic === metadataTopic
   }
 
+  /** Whether all acknowledgements do. */
+  get syncsEveryWrite(): boolean {
+    return this.config.flushMessages === 1 || this.topic === metadataTopic
+  }
+
+  /** Whether a replay could find this log by its name and topic id. The metadata log is opened before any replay. */
+  get usesJournal(): boolean {
+    return this.topic !== metadataTopic && this.hasPlainName && this.folder.topicId !== null
+  }
+
   get isClosed(): boolean {
     return this.#isClosed
   }

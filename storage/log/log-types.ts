@@ -36,7 +36,7 @@ export interface AppendInfo {
   isDuplicate: boolean
   /** Whether `flush.messages` was reached, so that the caller must await `makeDurable()` before responding. */
   needsSync: boolean
-  /** Whether the write was queued. If so, the response must wait for `whenWritten()`. */
+  /** Whether the write was queued and needs no sync. If so, the response must wait for `whenWritten()`. */
   isQueued: boolean
 }
 

@@ -58,7 +58,7 @@ export class PartitionLog {
       isWhole => this.#journal.beginSync(isWhole),
     )
     this.#appender = new Appender(state, this.#syncer)
-    this.#journal = new LogJournal(state, this.#syncer, this.#appender.lastWrite)
+    this.#journal = new LogJournal(state, this.#syncer)
     this.#reader = new LogReader(state, this.#appender)
     this.#preparer = new Preparer(state)
   }
@@ -359,11 +359,6 @@ export class PartitionLog {
    */
   countIntactBytes(location: ReadLocation, buffer: Buffer, at: number): number {
     return this.#reader.countIntactBytes(location, buffer, at)
-  }
-
-  /** Copies a slice that was just located, if it is the last write and still in memory. Returns whether it did. */
-  readLastWrite(location: ReadLocation, target: Buffer, at: number, now: number): boolean {
-    return this.#appender.lastWrite.readInto(location, target, at, now)
   }
 
   /** Like `readInto`, but in the thread pool. Use it for records that may have left the page cache. */

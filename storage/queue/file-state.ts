@@ -15,14 +15,15 @@ const SEGMENT_FILE = /\d{20}\.(log|index|timeindex|txnindex)$/
 const HOUSEKEEPING_FILE = /\.(deleted|async\.tmp|crc)$/
 
 /**
- * The data of one queued append. A later truncation lowers `length`, which hides the rest from readers. The append
- * still writes all of `bytes`, and the truncation runs after it.
+ * A buffer of a queued append. A later truncation lowers `length`, which hides the rest from readers. The append still
+ * writes all `filled` bytes, and the truncation runs after it.
  */
 interface Piece {
   readonly position: number
-  readonly bytes: Buffer
-  /** The pooled buffer that backs `bytes`; null if `bytes` was allocated separately. */
-  readonly borrowed: Buffer | null
+  readonly buffer: Buffer
+  /** Whether the buffer must be given back to the pool. */
+  readonly isBorrowed: boolean
+  filled: number
   length: number
 }
 
@@ -31,7 +32,8 @@ const PIECES_MAX = 512
 /** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
 /** A larger append gets a thread of its own, because a group would copy it again. */
-const GROUPED_BYTES_MAX = 256 * 1024
+const GROUPED_BYTES_MAX = 64 * 1024
+const DOUBLED_BYTES_MAX = 64 * 1024
 /** Once the device is fast again, up to this many queued bytes are written on the event loop to empty the queue. */
 const CATCH_UP_BYTES_MAX = 8 * 1024 * 1024
 
@@ -52,11 +54,15 @@ export class FileState {
   #pieces: Piece[] = []
   /** The last queued append. Further appends are merged into it until it starts. */
   #append: (QueuedOperation & { readonly pieces: Piece[] }) | null = null
+  /** The size of the last append that was written. The next one will probably be similar. */
+  #writtenBytes = 0
   /** The number of queued operations on this file. */
   #changes = 0
   /** Whether this file's last queued operation was one that appends may overtake. See `WriteQueue.addAside`. */
   #wasAside = false
   #isInlineReserved = false
+  /** Whether the file's owner has asked for appends on the event loop. No other file is ever written there. */
+  #prefersInline = false
 
   constructor(context: QueueContext, lane: FolderLane, folder: StoredName, name: string, isStored: boolean) {
     this.#context = context
@@ -120,7 +126,7 @@ export class FileState {
       const piece = pieces[index]!
       const from = Math.max(position, piece.position)
       const to = Math.min(position + length, piece.position + piece.length)
-      if (from < to) piece.bytes.copy(target, offset + from - position, from - piece.position, to - piece.position)
+      if (from < to) piece.buffer.copy(target, offset + from - position, from - piece.position, to - piece.position)
       if (piece.position <= position) return
     }
   }
@@ -139,6 +145,7 @@ export class FileState {
   /** Lets the next append bypass the queue, if the directory is fast and idle. Returns whether it will. */
   reserveInline(): boolean {
     const { isFast, queue } = this.#context
+    this.#prefersInline = true
     // If another program has resized the file, leave the append to `#writeTo`.
     const hasItsSize = this.stored.file?.size === this.stored.size
     this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.#changes === 0 && hasItsSize
@@ -180,13 +187,32 @@ export class FileState {
     this.#context.onInlineAppend(startedAt, endedAt)
   }
 
+  /** See `File.appendBehind`. The buffers of a held append double in size, so most appends allocate nothing. */
+  appendBehind(source: Buffer, start: number, end: number): void {
+    this.#prefersInline = false
+    const run = this.#append
+    const last = run?.pieces[run.pieces.length - 1]
+    const fits = last !== undefined && last.filled + end - start <= last.buffer.length
+    if (fits && this.#context.queue.tryExtend(this.#lane, run!, 0, true)) fill(last, source, start, end)
+    else {
+      const runBytes = Math.min(run === null ? this.#writtenBytes >> 1 : lengthOf(run.pieces), DOUBLED_BYTES_MAX)
+      this.#queuePiece(this.#copyOf([source.subarray(start, end)], runBytes), true)
+    }
+    this.stored.modifiedMs = Number.NaN
+  }
+
   #queueAppend(chunks: readonly Uint8Array[]): void {
     const piece = this.#copyOf(chunks)
     if (piece.length === 0) return
-    const heldBytes = (piece.borrowed ?? piece.bytes).length
+    this.#queuePiece(piece, false)
+    this.stored.modifiedMs = Number.NaN
+  }
+
+  #queuePiece(piece: Piece, isHeld: boolean): void {
+    const bytes = piece.buffer.length
     const last = this.#append
     const { queue } = this.#context
-    if (last !== null && last.pieces.length < PIECES_MAX && queue.tryExtend(this.#lane, last, heldBytes)) {
+    if (last !== null && last.pieces.length < PIECES_MAX && queue.tryExtend(this.#lane, last, bytes, isHeld)) {
       last.pieces.push(piece)
     } else {
       const pieces = [piece]
@@ -196,28 +222,30 @@ export class FileState {
         fitsGroup: () => this.stored.file !== null && lengthOf(pieces) <= GROUPED_BYTES_MAX,
         pieces,
       }
-      this.#add(operation, heldBytes)
+      this.#add(operation, bytes, this.name, isHeld)
       this.#append = operation
     }
     this.#pieces.push(piece)
-    this.stored.modifiedMs = Number.NaN
   }
 
-  /** Copies the chunks for the queue, because the caller reuses its buffers. A huge batch is shared instead. */
-  #copyOf(chunks: readonly Uint8Array[]): Piece {
+  /**
+   * Copies the chunks into a buffer of at least `bytesMin`, because the caller reuses its own. A huge batch is shared
+   * instead.
+   */
+  #copyOf(chunks: readonly Uint8Array[], bytesMin = 0): Piece {
+    const { buffers } = this.#context
     const position = this.size
     const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0)
     const first = chunks[0] as Buffer
-    if (chunks.length === 1 && this.#context.buffers?.share?.(first) === true)
-      return { position, bytes: first, borrowed: first, length }
-    const borrowed = length < BORROWED_BYTES_MIN ? null : (this.#context.buffers?.take(length) ?? null)
-    const bytes = borrowed?.subarray(0, length) ?? Buffer.allocUnsafe(length)
-    let at = 0
-    for (const chunk of chunks) {
-      bytes.set(chunk, at)
-      at += chunk.length
-    }
-    return { position, bytes, borrowed, length }
+    if (chunks.length === 1 && buffers?.share?.(first) === true)
+      return { position, buffer: first, isBorrowed: true, filled: length, length }
+
+    const bytes = Math.max(length, bytesMin)
+    const isBorrowed = buffers !== null && bytes >= BORROWED_BYTES_MIN
+    const buffer = isBorrowed ? buffers.take(bytes) : Buffer.allocUnsafe(bytes)
+    const piece = { position, buffer, isBorrowed, filled: 0, length: 0 }
+    for (const chunk of chunks) fill(piece, chunk, 0, chunk.length)
+    return piece
   }
 
   async #write(pieces: readonly Piece[], writer: GroupWriter | null): Promise<void> {
@@ -259,10 +287,10 @@ export class FileState {
     if (file.size !== pieces[0]!.position) {
       throw systemError('EIO', `the file has ${file.size} bytes instead of ${pieces[0]!.position}`, file.path)
     }
-    const chunks = pieces.map(({ bytes }) => bytes)
+    const chunks = pieces.map(({ buffer, filled }) => buffer.subarray(0, filled))
     // If the device is fast, write a small backlog on the event loop, so that later appends can bypass the queue.
     // Under steady load the queue would otherwise never empty, as new appends arrive during each asynchronous write.
-    if (!isFast || lengthOf(pieces) > CATCH_UP_BYTES_MAX || this.#lane.length > 1)
+    if (!this.#prefersInline || !isFast || lengthOf(pieces) > CATCH_UP_BYTES_MAX || this.#lane.length > 1)
       return (writer ?? threads).append(file, chunks)
     const startedAt = now()
     file.append(chunks)
@@ -274,7 +302,8 @@ export class FileState {
     const nowMs = this.#context.now()
     const kept = pieces.filter(({ length }) => length > 0)
     this.#pieces.splice(0, kept.length)
-    for (const { borrowed } of pieces) if (borrowed !== null) this.#context.buffers!.give(borrowed)
+    this.#writtenBytes = lengthOf(pieces)
+    for (const { buffer, isBorrowed } of pieces) if (isBorrowed) this.#context.buffers!.give(buffer)
     const { modifiedMs } = this.stored
     for (const { length } of kept) this.stored.grow(length, nowMs)
     // `grow` resets the modification time, so restore any time that `setModifiedTime` has set meanwhile.
@@ -305,8 +334,8 @@ export class FileState {
     stored.hold()
     try {
       await this.#context.queue.whenWritten(this.#lane)
-      const shared = this.#lane.mayShareSyncs ? this.#context.sharedSync : null
-      if (shared !== null && (await shared.join())) return
+      const shared = this.#context.joinSharedSync(this.#lane)
+      if (shared !== false && (await shared)) return
       await this.#lane.shares.sync.run(() => stored.use(file => file.sync()))
     } catch (error) {
       // A file that this process has removed needs no sync.
@@ -364,14 +393,14 @@ export class FileState {
     this.#add({ kind, run: runAndCount }, 0, name)
   }
 
-  #add(operation: QueuedOperation, bytes: number, name = this.name): void {
+  #add(operation: QueuedOperation, bytes: number, name = this.name, isHeld = false): void {
     const { queue } = this.#context
     const isAside = HOUSEKEEPING_FILE.test(name)
     // Appends may normally overtake queued cleanup, such as a rename to `.deleted`. But this operation must wait,
     // because the queued cleanup concerns the same file.
     if (this.#wasAside && !isAside) queue.after(this.#lane, this.#lane)
     if (isAside) queue.addAside(this.#lane, operation, bytes)
-    else queue.add(this.#lane, operation, bytes)
+    else queue.add(this.#lane, operation, bytes, isHeld)
     this.#wasAside = isAside
     this.#changes++
     this.stored.hold()
@@ -383,8 +412,14 @@ export class FileState {
   }
 }
 
+function fill(piece: Piece, source: Uint8Array, start: number, end: number): void {
+  piece.buffer.set(end - start === source.length ? source : source.subarray(start, end), piece.filled)
+  piece.filled += end - start
+  piece.length = piece.filled
+}
+
 /** The number of bytes that the pieces of one append write. */
 function lengthOf(pieces: readonly Piece[]): number {
   const last = pieces[pieces.length - 1]!
-  return last.position + last.bytes.length - pieces[0]!.position
+  return last.position + last.filled - pieces[0]!.position
 }

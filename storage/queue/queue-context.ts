@@ -1,7 +1,6 @@
 import type { BufferSource } from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import type { ReadCache } from './read-cache.js'
-import type { SharedSync } from './shared-sync.js'
 import type { FolderLane, WriteQueue } from './write-queue.js'
 
 /** The resources shared by all files and folders of a log directory that uses a write queue. */
@@ -12,11 +11,6 @@ export interface QueueContext {
   readonly queue: WriteQueue
   readonly cache: ReadCache
   readonly buffers: BufferSource | null
-  /**
-   * Replaces the syncs of single logs with one sync of the file system. It is set only during a shutdown with many
-   * unsynced logs.
-   */
-  readonly sharedSync: SharedSync | null
   /** Whether names that differ only in case are the same file. */
   readonly ignoresCase: boolean
   /** Monotonic time, ms. */
@@ -29,6 +23,8 @@ export interface QueueContext {
   readonly usesPageCache: boolean
   /** Whether the device is currently fast enough for appends to run on the event loop. */
   readonly isFast: boolean
+  /** Resolves with true if a sync of the whole file system has replaced the caller's own. See SharedSync. */
+  joinSharedSync(lane: FolderLane): Promise<boolean> | false
   /** Creates the lane for a folder of this name. */
   newLane(name: string): FolderLane
   /** Reports the start and end time of an append that ran on the event loop. */

@@ -282,9 +282,10 @@ export class QueuedDisk implements Disk {
   }
 
   async #sync(folder: FolderState): Promise<void> {
-    const { queue, system, sharedSync } = this.#context
+    const { queue, system } = this.#context
     await queue.whenWritten(folder.lane)
-    if (sharedSync !== null && folder.lane.mayShareSyncs && (await sharedSync.join())) return
+    const shared = this.#context.joinSharedSync(folder.lane)
+    if (shared !== false && (await shared)) return
     await folder.lane.shares.sync.run(() => folder.stored.use(path => system.syncDirectoryAsync(path)))
   }
 

@@ -75,6 +75,10 @@ export class QueuedFile implements File {
     this.#open.appendFrom(buffer, start, end)
   }
 
+  appendBehind(buffer: Buffer, start: number, end: number): void {
+    this.#open.appendBehind(buffer, start, end)
+  }
+
   writeAt(): void {
     throw new Error(`${this.path} cannot be overwritten: the files of a log directory change only at their end`)
   }

@@ -1,4 +1,11 @@
-import { type BufferSource, ColdRead, type DirectoryIo, type IoKind, type IoLoad } from '../directory-io.js'
+import {
+  type BufferSource,
+  ColdRead,
+  type DirectoryIo,
+  type IoKind,
+  type IoLoad,
+  type StartTimer,
+} from '../directory-io.js'
 import type { Disk, DiskThreads } from '../disk.js'
 import { type FileCalls, type FileSteps, runJobOnThreads } from '../file-job.js'
 import { syncProbeName } from '../file-names.js'
@@ -25,6 +32,7 @@ export interface QueuedIoOptions {
   readonly ignoresCase: boolean
   readonly now: () => number
   readonly wallTime: () => number
+  readonly after: StartTimer
   readonly buffers?: BufferSource
   /** Lowers the limit of the bytes that wait to be written. */
   readonly queueBytesMax?: number
@@ -43,6 +51,8 @@ const READERS_MAX = 32
 const METADATA_READERS_MAX = 4
 /** After this many cache misses, `read` assumes that its data does not fit the cache, and blocks instead. */
 const LOADS_MAX = 256
+/** While a checkpoint of the journal is late, the syncs beyond this many share one sync of the file system. */
+const UNSHARED_SYNCS_MAX = 12
 /** The read cache is cleared when no block has been added for this long. */
 const CACHE_IDLE_MS = 10_000
 
@@ -64,7 +74,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   doubtfulFrom = Infinity
   mustNotWait = false
   usesPageCache = true
-  sharedSync: SharedSync | null = null
+  isCheckpointLate = (): boolean => false
   onTime: DirectoryIo['onTime'] = null
   onBlocked: DirectoryIo['onBlocked'] = null
   readonly #path: string
@@ -80,6 +90,10 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   readonly #background = new Limiter(1)
   readonly #metadataPath: string
   readonly #probedPath: string
+  readonly #sharedSync = new SharedSync(() => this.#syncFileSystem().catch(() => false))
+  /** Resolves with the function that syncs the whole file system, if there is one. It is looked up on demand. */
+  #syncAll: Promise<(() => Promise<boolean>) | null> | undefined
+  #isClosing = false
   #probe = done
   #probingSince = Infinity
   #readAt = -Infinity
@@ -94,7 +108,7 @@ export class QueuedIo implements DirectoryIo, QueueContext {
     this.wallTime = options.wallTime
     this.#path = options.path
     this.#metadataPath = `${options.path}/${options.metadataFolder}`
-    this.queue = new WriteQueue(options.onFailure, options.queueBytesMax)
+    this.queue = new WriteQueue(options.onFailure, options.after, options.queueBytesMax)
     const data = this.#newShares(dataThreads)
     const [first, second] = [this.threads.groupWriter?.(), this.threads.groupWriter?.()]
     this.#data = first && second ? { ...data, groups: new AppendGroups(data.write, first, second) } : data
@@ -178,6 +192,11 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   isWritten(folder: string): boolean {
     if (this.queue.isEmpty) return true
     return this.queue.failure === null && (this.disk.folderAt(folder)?.lane.first ?? null) === null
+  }
+
+  hasOnlyAppends(folder: string): boolean {
+    const { failure, nonAppends } = this.queue
+    return failure === null && (nonAppends === 0 || (this.disk.folderAt(folder)?.lane.nonAppends ?? 0) === 0)
   }
 
   whenWritten(folder: string): Promise<void> {
@@ -290,13 +309,28 @@ export class QueuedIo implements DirectoryIo, QueueContext {
   }
 
   async shareSyncs(): Promise<boolean> {
-    const syncAll = (await this.threads.fileSystemSync?.(this.#path).catch(() => null)) ?? null
-    if (syncAll === null) return false
-    // Wait for the queued writes of all logs first, so that one shared sync covers as many logs as possible.
-    const syncWritten = () => this.whenAllWritten().then(() => this.#data.sync.run(syncAll))
-    this.sharedSync = new SharedSync(() => syncWritten().catch(() => false))
+    if ((await this.#findSyncAll()) === null) return false
+    this.#isClosing = true
     this.threads = inlineThreads(this)
     return true
+  }
+
+  joinSharedSync({ mayShareSyncs, shares }: FolderLane): Promise<boolean> | false {
+    const isWanted = this.#isClosing || (shares.sync.size >= UNSHARED_SYNCS_MAX && this.isCheckpointLate())
+    return mayShareSyncs && isWanted && this.#sharedSync.join()
+  }
+
+  #findSyncAll(): Promise<(() => Promise<boolean>) | null> {
+    return (this.#syncAll ??= this.threads.fileSystemSync?.(this.#path).catch(() => null) ?? Promise.resolve(null))
+  }
+
+  async #syncFileSystem(): Promise<boolean> {
+    const syncAll = await this.#findSyncAll()
+    // A running node does not time this sync. It also waits for other programs' writes, which is no sign of a stall.
+    if (syncAll === null || !this.#isClosing) return syncAll?.() ?? false
+    // Wait for the queued writes of all logs first, so that one shared sync covers as many logs as possible.
+    await this.whenAllWritten()
+    return this.#data.sync.run(syncAll)
   }
 
   abandon(): void {

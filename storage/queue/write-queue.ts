@@ -1,3 +1,4 @@
+import type { StartTimer } from '../directory-io.js'
 import type { GroupWriter } from '../disk.js'
 import type { ThreadShares } from './thread-share.js'
 
@@ -14,7 +15,8 @@ export interface QueuedOperation {
 interface Entry {
   readonly operation: QueuedOperation
   bytes: number
-  isStarted: boolean
+  /** Only the last entry of a lane can be held. It does not start until it is released. */
+  state: 'held' | 'ready' | 'started'
   ended: PromiseWithResolvers<void> | null
   next: Entry | null
 }
@@ -31,6 +33,8 @@ export class FolderLane {
   /** The number of queued operations. Once it exceeds `SHORT_LANE_MAX`, `isLong` stays set until the lane is empty. */
   length = 0
   isLong = false
+  /** How many of those operations are not appends. */
+  nonAppends = 0
   /** The most recent barrier that this lane had to wait for. */
   barrier: Promise<void> | null = null
   /**
@@ -53,6 +57,10 @@ const OPERATIONS_MAX = 16_384
 const OPERATIONS_PER_LANE = 32
 /** Lanes with at most this many operations get threads first. This favors appends over segment rolls. */
 const SHORT_LANE_MAX = 3
+/** A held append starts after this time, at this size, or when all held appends take this share of the queue. */
+const HELD_MS_MAX = 200
+const HELD_BYTES_MAX = 256 * 1024
+const HELD_SHARE_MAX = 1 / 4
 
 const done = Promise.resolve()
 
@@ -65,23 +73,34 @@ const done = Promise.resolve()
  *   orders-1   append        |          | append
  *   root                     | replace  |
  *
+ * An append that the journal makes durable is *held*, so that later appends can join it and one write serves them all.
+ * Holding delays nobody: the append starts at once when another operation follows it, or when somebody waits for it.
+ *
  * The first failure stops the queue, so that no file gets a gap. All waiting callers receive the error.
  */
 export class WriteQueue {
   /** The number of queued and running operations, and the total size of their data. */
   operations = 0
   bytes = 0
+  /** How many of those operations are not appends. */
+  nonAppends = 0
   /** The error that stopped the queue; null while the queue is running. */
   failure: Error | null = null
   readonly #onFailure: (error: Error) => void
   readonly #bytesMax: number
   readonly #busy = new Set<FolderLane>()
+  readonly #after: StartTimer
+  /** The lanes that end with a held append, and the total size of those appends. */
+  readonly #held = new Set<FolderLane>()
+  #heldBytes = 0
+  #isTimerRunning = false
   /** Resolves when the latest barrier has completed; null if no barrier is pending. */
   #barrier: Promise<void> | null = null
   /** Resolves when there is room again; null while the queue is not full. */
   #room: PromiseWithResolvers<void> | null = null
 
-  constructor(onFailure: (error: Error) => void, bytesMax = Infinity) {
+  constructor(onFailure: (error: Error) => void, after: StartTimer, bytesMax = Infinity) {
+    this.#after = after
     this.#bytesMax = Math.min(bytesMax, BYTES_MAX)
     this.#onFailure = onFailure
   }
@@ -104,7 +123,7 @@ export class WriteQueue {
   }
 
   /** Queues an operation that holds `bytes` of memory. Throws if the queue has failed. */
-  add(lane: FolderLane, operation: QueuedOperation, bytes = 0): void {
+  add(lane: FolderLane, operation: QueuedOperation, bytes = 0, isHeld = false): void {
     if (this.failure !== null) throw this.failure
     if (operation.fitsGroup === undefined) this.#afterLast(lane, lane.aside)
     if (this.#owesBarrier(lane)) {
@@ -112,7 +131,7 @@ export class WriteQueue {
       lane.barrier = barrier
       this.#push(lane, { kind: 'wait', run: () => barrier }, 0)
     }
-    this.#push(lane, operation, bytes)
+    this.#push(lane, operation, bytes, isHeld)
   }
 
   /**
@@ -128,11 +147,13 @@ export class WriteQueue {
   }
 
   /** Grows a queued operation by `bytes`. Succeeds only if it is the last in its lane and has not started. */
-  tryExtend(lane: FolderLane, operation: QueuedOperation, bytes: number): boolean {
+  tryExtend(lane: FolderLane, operation: QueuedOperation, bytes: number, isHeld = false): boolean {
     const { last } = lane
-    if (last?.operation !== operation || last.isStarted || this.#owesBarrier(lane)) return false
+    if (last?.operation !== operation || last.state === 'started' || this.#owesBarrier(lane)) return false
+    if (!isHeld) this.#release(lane)
     last.bytes += bytes
     this.#grow(0, bytes)
+    if (last.state === 'held') this.#hold(lane, bytes)
     return true
   }
 
@@ -171,6 +192,7 @@ export class WriteQueue {
   /** Like `whenWritten`, but does not wait for the operations that were added with `addAside`. */
   whenAppended(lane: FolderLane): Promise<void> {
     if (this.failure !== null) return handled(Promise.reject(this.failure))
+    this.#release(lane)
     return lane.last === null ? done : (lane.last.ended ??= newOutcome()).promise
   }
 
@@ -191,6 +213,7 @@ export class WriteQueue {
       lane.last = null
     }
     this.#busy.clear()
+    this.#held.clear()
     this.#grow(-this.operations, -this.bytes)
   }
 
@@ -204,26 +227,55 @@ export class WriteQueue {
     return this.#barrier !== null && lane.barrier !== this.#barrier && !lane.isIndependent
   }
 
-  #push(lane: FolderLane, operation: QueuedOperation, bytes: number): void {
-    const entry: Entry = { operation, bytes, isStarted: false, ended: null, next: null }
+  #push(lane: FolderLane, operation: QueuedOperation, bytes: number, isHeld = false): void {
+    this.#release(lane)
+    const entry: Entry = { operation, bytes, state: isHeld ? 'held' : 'ready', ended: null, next: null }
     if (++lane.length > SHORT_LANE_MAX) lane.isLong = true
+    this.#countKind(lane, operation, 1)
     this.#grow(1, bytes)
-    if (lane.last !== null) {
-      lane.last.next = entry
-      lane.last = entry
-      return
-    }
-    lane.first = entry
+    if (lane.last === null) lane.first = entry
+    else lane.last.next = entry
     lane.last = entry
     this.#busy.add(lane)
-    void this.#drain(lane)
+
+    if (isHeld) this.#hold(lane, bytes)
+    else if (lane.first === entry) void this.#drain(lane)
+  }
+
+  /** Notes that the held append of a lane has got `bytes`, and releases what has reached a limit. */
+  #hold(lane: FolderLane, bytes: number): void {
+    this.#held.add(lane)
+    this.#heldBytes += bytes
+    if (this.#heldBytes >= this.#bytesMax * HELD_SHARE_MAX) this.#releaseAll()
+    else if (lane.last!.bytes > HELD_BYTES_MAX) this.#release(lane)
+    else if (!this.#isTimerRunning) {
+      // One timer serves all lanes, so that their appends share a hand-over to a thread.
+      this.#isTimerRunning = true
+      this.#after(HELD_MS_MAX, () => {
+        this.#isTimerRunning = false
+        this.#releaseAll()
+      })
+    }
+  }
+
+  #release(lane: FolderLane): void {
+    const entry = lane.last
+    if (entry?.state !== 'held') return
+    entry.state = 'ready'
+    this.#held.delete(lane)
+    this.#heldBytes -= entry.bytes
+    if (lane.first === entry) void this.#drain(lane)
+  }
+
+  #releaseAll(): void {
+    for (const lane of this.#held) this.#release(lane)
   }
 
   async #drain(lane: FolderLane): Promise<void> {
     try {
       // Yield once, so that the caller can finish updating its state before the first operation starts.
       await done
-      for (let entry = lane.first; entry !== null; entry = lane.first) {
+      for (let entry = lane.first; entry?.state === 'ready'; entry = lane.first) {
         await this.#run(lane, entry)
         if (this.failure !== null) return
         this.#complete(lane, entry)
@@ -241,7 +293,7 @@ export class WriteQueue {
     const start = (writer: GroupWriter | null = null): Promise<unknown> => {
       // Another lane may have failed while this operation waited for a thread.
       if (this.failure !== null) return Promise.reject(this.failure)
-      entry.isStarted = true
+      entry.state = 'started'
       return operation.run(writer)
     }
     // This sync blocks the appends behind it in the lane, so it has priority over background syncs.
@@ -256,6 +308,7 @@ export class WriteQueue {
   #complete(lane: FolderLane, entry: Entry): void {
     lane.first = entry.next
     lane.length--
+    this.#countKind(lane, entry.operation, -1)
     if (lane.first === null) {
       lane.last = null
       lane.isLong = false
@@ -263,6 +316,12 @@ export class WriteQueue {
     }
     this.#grow(-1, -entry.bytes)
     entry.ended?.resolve()
+  }
+
+  #countKind(lane: FolderLane, { fitsGroup }: QueuedOperation, change: number): void {
+    if (fitsGroup !== undefined) return
+    lane.nonAppends += change
+    this.nonAppends += change
   }
 
   #grow(operations: number, bytes: number): void {

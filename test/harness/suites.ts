@@ -541,7 +541,7 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
     slow: {
       question: 'Do other clients wait for a slow disk, a slow name server or a large batch?',
       guards: ['storage', 'src/runtime', 'src/replication'],
-      inTurn: { '': 1500, '--mode queued --only stall,stall-only-disk,fsfreeze': 360 },
+      inTurn: { '': 1650, '--mode queued --only stall,stall-only-disk,fsfreeze': 360 },
       load: 'alone',
     },
     copies: {

@@ -47,7 +47,7 @@ export function rig(
   const directory = openLogDirectory({
     disk,
     path: '/data',
-    io: { mode, now: () => 0, wallTime: () => nowMs },
+    io: { mode, after: () => {}, now: () => 0, wallTime: () => nowMs },
     onFailure: (_, error) => failures.push(error),
     onRestored: path => restored.push(path),
   })

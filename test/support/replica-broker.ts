@@ -222,7 +222,12 @@ export class ReplicaBroker {
       disk,
       path,
       ...(producerLimit && { producerLimit }),
-      io: { mode: ioMode, now: () => clock.now(), wallTime: () => clock.wallTime() },
+      io: {
+        mode: ioMode,
+        after: (ms, wake) => void clock.at(clock.now() + ms, wake),
+        now: () => clock.now(),
+        wallTime: () => clock.wallTime(),
+      },
       onFailure: (failed, error) => this.replicas.onDirectoryFailure(failed, error),
     })
     if (directory.metaProperties === null) {

@@ -55,7 +55,8 @@ export function openDirectories(
   const onRestored = (file: string, reason: string): void =>
     logger.warn({ file, reason }, 'a file is missing or damaged: rebuilding its content from the log')
   const queueBytesMax = cushionBytesOf(ports.flightBytesMax) / Math.max(1, node.logDirs.length)
-  const io = { mode, buffers, queueBytesMax, now: () => clock.now(), wallTime: () => clock.wallTime() }
+  const after = (ms: number, wake: () => void): void => void clock.at(clock.now() + ms, wake)
+  const io = { mode, buffers, queueBytesMax, after, now: () => clock.now(), wallTime: () => clock.wallTime() }
   const producers = createProducerLimit(ports)
 
   const opened: LogDirectory[] = []

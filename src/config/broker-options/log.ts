@@ -68,9 +68,9 @@ export const logOptions = {
   'log.dirs': list(null, 'Directories of the logs, one for each disk.', { rule: FILLED_LIST }),
   'log.dir.io.mode': string(
     'adaptive',
-    'Where the I/O of each log directory runs. queued: off the event loop. adaptive: the same, but appends run on ' +
-      'the event loop while the directory is fast. inline: on the event loop, so a slow disk stops the node; the ' +
-      'default of embedded brokers, and the only mode on Windows. Not in Kafka.',
+    'Where the I/O of each log directory runs. queued: off the event loop. adaptive: the same, but topics that do ' +
+      'not sync each write append on the event loop while the directory is fast. inline: on the event loop, so a ' +
+      'slow disk stops the node; the default of embedded brokers, and the only mode on Windows. Not in Kafka.',
     { rule: oneOf(['inline', 'adaptive', 'queued']), internal: true },
   ),
   'log.dir.mount.points': list(

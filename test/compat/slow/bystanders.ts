@@ -26,6 +26,8 @@ export interface Observation {
   readonly serving?: TestNode
   /** The victim loses its only disk. So it may be fenced, and be replaced as the quorum leader. */
   readonly mayStepDown?: boolean
+  /** The kinds of clients that need the disk, and so may wait for it. */
+  readonly mayWait?: readonly string[]
   readonly oauth?: NonNullable<BystanderPlan['oauth']>
 }
 
@@ -68,7 +70,8 @@ export async function observe(cluster: SlowCluster, run: Run, what: Observation,
   await pause(AFTERMATH_MS)
   thread.postMessage('stop')
   const [disturbance] = (await once(thread, 'message')) as [Disturbance]
-  judgeWaits(run, calm, disturbance)
+  const waits = Object.entries(disturbance.waits).filter(([kind]) => !what.mayWait?.includes(kind))
+  judgeWaits(run, calm, { ...disturbance, waits: Object.fromEntries(waits) })
   const { fenced, elections } = unrest()
   run.figure('fenced', fenced.join() || 'none')
   run.figure('elections', elections)

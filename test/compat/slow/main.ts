@@ -12,6 +12,8 @@ import { coldConsumer, coldSpeed, emptyReplica } from './cold.js'
 import { deadName } from './dead-name.js'
 import { everydaySyncs } from './everyday-syncs.js'
 import { frozenFileSystem, stoppedProcess } from './frozen.js'
+import { frozenLoneNode, stalledLoneNode } from './lone-node.js'
+import { manyPartitions } from './many-partitions.js'
 import { type Case, Report } from './report.js'
 import { rollingPartitions } from './roll.js'
 import { sickSyncs } from './sick-syncs.js'
@@ -24,11 +26,14 @@ const CASES: readonly Case[] = [
   stalledDirectory,
   stalledOnlyDisk,
   frozenFileSystem,
+  frozenLoneNode,
+  stalledLoneNode,
   stoppedProcess,
   largeBatches,
   rollingPartitions,
   slowSyncs,
   sickSyncs,
+  manyPartitions,
   ...[1, 3].flatMap(size => [20, 200, 1000].map(syncMs => everydaySyncs(size, syncMs))),
   everydaySyncs(1, 2000),
   deadName,
@@ -63,9 +68,7 @@ async function runCase(one: Case, subject: Subject, runs: number): Promise<strin
   const report = new Report(one.name)
   await one.run(subject, runs, report)
   const missed = report.runs.filter(run => run.misses.length > 0).length
-  const isAdaptive = (subject.mode ?? 'adaptive') === 'adaptive'
-  const tolerated = one.isStall === true && isAdaptive ? Math.floor(runs / 10) : 0
   const table = report.table().join('\n')
-  assert.ok(missed <= tolerated || subject.mode === 'inline', `${missed} runs have missed a limit:\n${table}`)
+  assert.ok(missed === 0 || subject.mode === 'inline', `${missed} runs have missed a limit:\n${table}`)
   return table
 }

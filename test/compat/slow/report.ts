@@ -6,8 +6,6 @@ export interface Case {
   readonly about: string
   /** The default number of runs. */
   readonly runs: number
-  /** In the adaptive mode, an inline append may meet a stall first. So one run in ten may miss its limits. */
-  readonly isStall?: boolean
   readonly run: (subject: Subject, runs: number, report: Report) => Promise<void>
 }
 

@@ -89,7 +89,6 @@ export const stalledDirectory: Case = {
   name: 'stall',
   about: 'one of two data disks stalls for 15 s, on the quorum leader and then on each other node',
   runs: 3,
-  isStall: true,
   run: stalls({ name: 'stall', directories: ['fast', 'slow'] }),
 }
 
@@ -97,6 +96,5 @@ export const stalledOnlyDisk: Case = {
   name: 'stall-only-disk',
   about: 'the disk with all data and the metadata log stalls for 15 s, on the quorum leader and then on another node',
   runs: 2,
-  isStall: true,
   run: stalls({ name: 'stall-only-disk', directories: ['slow'] }),
 }

@@ -9,6 +9,8 @@ const THREADS_MAX = 4 + 8 + 4 + 4 + 1 + 5
 
 /** What the adaptive mode does on the event loop while it takes a directory to be fast. */
 const INLINE_WHILE_FAST = ['append', 'space']
+/** The same if all topics sync every write. */
+const INLINE_WHILE_SYNCING = ['space']
 
 /** Checks how one process uses its disk. */
 export class IoChecker {
@@ -33,8 +35,8 @@ export class IoChecker {
   /** The event loop makes a call that waits if the device is slow, whether or not it is slow now. */
   blocks(operation: string, path: string): void {
     const { id, state, ioMode } = this.#node
-    if (state !== 'up' || ioMode === 'inline' || (ioMode === 'adaptive' && INLINE_WHILE_FAST.includes(operation)))
-      return
+    const allowed = this.#world.plan.isFlushed ? INLINE_WHILE_SYNCING : INLINE_WHILE_FAST
+    if (state !== 'up' || ioMode === 'inline' || (ioMode === 'adaptive' && allowed.includes(operation))) return
     // A process that is about to exit has nothing else to do.
     if (path.endsWith(failureMarkerName) && this.#node.mayEnd) return
     const { stackTraceLimit } = Error

@@ -124,7 +124,7 @@ export class JournalChecker {
   changed(node: SimNode, change: DiskChange): void {
     const isJournal = nameOf(change.path) === journalName
     if (change.kind === 'write') this.#countWrite(node, change, isJournal)
-    if (change.kind === 'write' && isJournal) this.#expectRoom(node, change)
+    if (change.kind === 'write' && isJournal) this.#onFrame(node, change)
     if (!isJournal || (change.kind !== 'remove' && change.kind !== 'rename')) return
     this.#positions.delete(`${node.id} ${change.path}`)
     if (node.mood.hasLittleSpace && node.state === 'up')
@@ -132,15 +132,22 @@ export class JournalChecker {
     this.#expectReplayed(node, folderOf(change.path))
   }
 
-  #expectRoom(node: SimNode, { path, bytes, position }: Extract<DiskChange, { kind: 'write' }>): void {
+  #onFrame(node: SimNode, write: Extract<DiskChange, { kind: 'write' }>): void {
+    const read = (at: number, length: number) => write.bytes.subarray(at, at + length)
+    const entries = scanFrames(read).flatMap(frame => [...entriesOf(read, frame)].filter(({ length }) => length > 0))
+    for (const { key, position, at, length } of entries)
+      this.#world.logs.journaled(node.id, `${folderOf(write.path)}/${key.split(' ')[1]}`, position, read(at, length))
+    this.#expectRoom(node, write, entries.length > 0)
+  }
+
+  #expectRoom(node: SimNode, write: Extract<DiskChange, { kind: 'write' }>, hasRecords: boolean): void {
+    const { path, bytes, position } = write
     const key = `${node.id} ${path}`
     const sizeBefore = position === 0 ? 0 : (this.#sizes.get(key) ?? 0)
     this.#sizes.set(key, node.disk.fileSize(path))
     this.#writtenAt.set(key, this.#world.scheduler.now)
     if (!node.isCramped && !node.mood.hasLittleSpace) return void this.#lateFrames.delete(key)
-    if (position + bytes.length <= sizeBefore) return
-    const read = (at: number, length: number) => bytes.subarray(at, at + length)
-    if (![...entriesOf(read, scanFrames(read)[0]!)].some(({ length }) => length > 0)) return
+    if (position + bytes.length <= sizeBefore || !hasRecords) return
     const frames = (this.#lateFrames.get(key) ?? 0) + 1
     this.#lateFrames.set(key, frames)
     if (frames > LATE_FRAMES_MAX)

@@ -37,6 +37,8 @@ export interface LogFile {
   synced: number
   /** The bytes that a failed sync has dropped. They count as synced only after they were written again. */
   dropped?: { readonly from: number; readonly to: number } | undefined
+  /** The last of the `size` bytes, as long as only the journal has them. */
+  ahead?: Buffer | undefined
   readonly batches: LoggedBatch[]
   /** Bytes of an incomplete batch. */
   rest: Buffer
@@ -92,6 +94,7 @@ export class NodeLog {
       if (bytes.length === file.size) return
       while (file.batches.length > 0 && !isIntactIn(bytes, file.batches.at(-1)!)) file.batches.pop()
       file.size = bytes.length
+      file.ahead = undefined
       file.synced = Math.min(file.synced, file.size)
       file.rest = bytes.subarray(file.batches.at(-1)?.end ?? 0)
       return
@@ -332,17 +335,43 @@ export class LogWatcher {
       const end = change.position + change.bytes.length
       if (dropped !== undefined && change.position <= dropped.from)
         setDropped(file, Math.max(end, dropped.from), dropped.to)
+      if (this.#caughtUp(nodeId, place, file, change.position, change.bytes)) return
       // If a fault had shortened the file before the node opened it, the node appends at the shorter length.
       // A start may write known bytes again. That changes the file only if the replay restores an end that it had lost.
       const isNewEnd = change.isOverwrite === true ? end > file.size : file.loss === 'resized'
       if (isNewEnd && change.position < file.size) cutTo(file, change.position)
-      if (change.position !== file.size) return
-      const count = file.batches.length
-      this.#append(nodeId, place, file, change.bytes, !(isFuture && this.isCompacted(partition)))
-      // After a truncation, the promise for these offsets was about other batches.
-      const log = this.#log(nodeId, place)
-      log.promisedEnd = Math.min(log.promisedEnd, file.batches[count]?.baseOffset ?? Infinity)
+      if (change.position === file.size) this.#extend(nodeId, place, file, change.bytes)
     }
+  }
+
+  /** A journal has got bytes of a segment. From now on they count as written, because a replay would write them. */
+  journaled(nodeId: number, path: string, position: number, bytes: Buffer): void {
+    const place = placeOf(path)!
+    const file = this.#fileIfAny(nodeId, place)
+    if (file === undefined || position > file.size || position + bytes.length <= file.size) return
+    const unseen = bytes.subarray(file.size - position)
+    file.ahead = Buffer.concat([file.ahead ?? Buffer.alloc(0), unseen])
+    this.#extend(nodeId, place, file, unseen)
+  }
+
+  /** Handles a write that gives a file the bytes that only its journal had. Returns false for any other write. */
+  #caughtUp(nodeId: number, place: FilePlace, file: LogFile, position: number, bytes: Buffer): boolean {
+    const { ahead, size } = file
+    if (ahead === undefined) return false
+    const from = size - ahead.length - position
+    const overlap = from < 0 ? Buffer.alloc(0) : bytes.subarray(from, from + ahead.length)
+    if (overlap.length === 0 || !overlap.equals(ahead.subarray(0, overlap.length))) return false
+    file.ahead = overlap.length < ahead.length ? ahead.subarray(overlap.length) : undefined
+    if (position + bytes.length > size) this.#extend(nodeId, place, file, bytes.subarray(size - position))
+    return true
+  }
+
+  #extend(nodeId: number, place: FilePlace, file: LogFile, bytes: Buffer): void {
+    const count = file.batches.length
+    this.#append(nodeId, place, file, bytes, !(place.isFuture && this.isCompacted(place.partition)))
+    // After a truncation, the promise for these offsets was about other batches.
+    const log = this.#log(nodeId, place)
+    log.promisedEnd = Math.min(log.promisedEnd, file.batches[count]?.baseOffset ?? Infinity)
   }
 
   /** A compacted segment is complete. A queued directory serves it before the file has its final name. */
@@ -601,6 +630,8 @@ function setDropped(file: LogFile, from: number, to: number): void {
 
 /** Truncates our description of a file to `size` bytes. Returns the batches that were cut off. */
 function cutTo(file: LogFile, size: number): LoggedBatch[] {
+  const keptAhead = (file.ahead?.length ?? 0) - (file.size - size)
+  file.ahead = keptAhead > 0 ? file.ahead?.subarray(0, keptAhead) : undefined
   file.size = size
   file.synced = Math.min(file.synced, size)
   file.rest = Buffer.alloc(0)

@@ -518,9 +518,11 @@ function isBehindSnapshot({ disk }: SimNode, { path, baseOffset, batches }: LogF
   return !hasIndex && batches.every(({ lastOffset }) => lastOffset < offsetOfName(snapshot))
 }
 
-/** Returns the bytes that a file has on the disk now. A missing file has none. */
-export function contentOf({ disk }: SimNode, { path }: Pick<LogFile, 'path'>): Buffer {
-  return disk.exists(path) ? disk.lookedAt(() => disk.readFile(path)) : NONE
+/** Returns the bytes that a file has on the disk now. A missing file has none. `ahead` is added where it belongs. */
+export function contentOf({ disk }: SimNode, file: Pick<LogFile, 'path'> & Partial<LogFile>): Buffer {
+  const { path, ahead = NONE, size = -1 } = file
+  const bytes = disk.exists(path) ? disk.lookedAt(() => disk.readFile(path)) : NONE
+  return ahead.length > 0 && bytes.length + ahead.length === size ? Buffer.concat([bytes, ahead]) : bytes
 }
 
 /** Returns the partition to which a file belongs, which is the name of its directory. */

@@ -72,8 +72,10 @@ export const IO_MUTANTS: readonly Mutant[] = [
   {
     name: 'queues the buffer of a request instead of a copy',
     file: 'storage/queue/file-state.js',
-    find: 'borrowed?.subarray(0, length) ??',
-    put: '(chunks.length === 1 && Buffer.isBuffer(chunks[0]) ? chunks[0] : borrowed?.subarray(0, length)) ??',
+    find: 'const bytes = Math.max(length, bytesMin);',
+    put: `if (chunks.length === 1 && Buffer.isBuffer(first))
+      return { position, buffer: first, isBorrowed: false, filled: length, length };
+      const bytes = Math.max(length, bytesMin);`,
     nodes: 1,
     io: 'queued',
     focus: PLAIN,

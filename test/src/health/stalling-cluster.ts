@@ -41,6 +41,8 @@ export class StallingNode {
   /** How long each sync takes. */
   syncMs = 0
   syncProbes = 0
+  /** With an id, the controller can tell that a process was only killed. */
+  pageCacheId: string | null = null
 
   constructor(cluster: StallingCluster, id: number, options: Readonly<Record<string, string>>) {
     this.#cluster = cluster
@@ -94,6 +96,7 @@ export class StallingNode {
       disk,
       network: network.of(this.#host),
       logger: this.logger,
+      pageCacheId: () => this.pageCacheId,
       random: simRandom(++this.#seed),
     }
     this.broker = createBroker(this.#config, { ...embeddedPorts(false), ...own })

@@ -58,6 +58,7 @@ export class DamagedCluster {
   async produce(value: string | null, key = 'k'): Promise<void> {
     const batch = batchOf({ values: [value], keys: [key], timestamp: this.cluster.clock.wallTime() })
     assert.equal(await this.cluster.produce(this.cluster.partition('t').leader, 't', 0, 60_000, batch), 0)
+    await this.cluster.finish(this.log(this.cluster.partition('t').leader).whenWritten())
   }
 
   fileOf(offset: number): string {

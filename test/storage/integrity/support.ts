@@ -31,7 +31,7 @@ export function open(
     path: '/data',
     resumeStepBytes: 1,
     ...(producerLimit && { producerLimit }),
-    io: { mode, now: () => 0, wallTime: () => startMs },
+    io: { mode, after: () => {}, now: () => 0, wallTime: () => startMs },
     onFailure: (_, error) => failures.push(error),
     onRestored: path => restored.push(path),
   })

@@ -25,7 +25,7 @@ for (const mode of ['inline', 'adaptive'] as const) {
     assert.deepEqual(new Set(logs.map(one => one.recoveryPoint)), new Set([0]))
   })
 
-  test(`${mode}: one write goes into the journal from memory, and several are read back or else synced`, async t => {
+  test(`${mode}: appends go into the journal with one read, and are synced if that fails`, async t => {
     const { disk, log } = journalRig(new SimDisk(), mode)
     await acknowledge(log(), 'first')
     await log().sync()
@@ -37,10 +37,10 @@ for (const mode of ['inline', 'adaptive'] as const) {
       return { reads: read.mock.callCount(), syncs: syncsSince(disk, start) }
     }
 
-    assert.deepEqual(await acknowledgeTogether('a'), { reads: 0, syncs: [`sync ${JOURNAL}`] })
-    assert.deepEqual(await acknowledgeTogether('b', 'c'), { reads: 1, syncs: [`sync ${JOURNAL}`] })
+    assert.deepEqual(await acknowledgeTogether('a'), { reads: 1, syncs: [`sync ${JOURNAL}`] })
+    assert.deepEqual(await acknowledgeTogether('b', 'c'), { reads: 2, syncs: [`sync ${JOURNAL}`] })
     read.mock.mockImplementation(() => assert.fail('EIO'))
-    assert.deepEqual(await acknowledgeTogether('d', 'e'), { reads: 2, syncs: [`sync ${segmentPath()}`] })
+    assert.deepEqual(await acknowledgeTogether('d', 'e'), { reads: 3, syncs: [`sync ${segmentPath()}`] })
   })
 }
 

@@ -94,7 +94,11 @@ for (const mode of ['inline', 'adaptive'] as const) {
     await acknowledge(earlier.log(), 'a', 'b')
     const disk = earlier.disk.killed()
     t.mock.method(disk, 'space', () => ({ totalBytes: 2 ** 40, usableBytes: 0 }))
-    openLogDirectory({ disk, path: '/data', io: { mode, now: () => 0, wallTime: () => 0 } }).replayJournal()
+    openLogDirectory({
+      disk,
+      path: '/data',
+      io: { mode, after: () => {}, now: () => 0, wallTime: () => 0 },
+    }).replayJournal()
     const created = disk.trace.filter(line => line.startsWith('create'))
     assert.deepEqual({ created, hasJournal: disk.exists(JOURNAL) }, { created: [], hasJournal: false })
     assert.deepEqual(values(journalRig(disk.crashed(1)).log()), ['a', 'b'])

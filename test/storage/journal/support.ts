@@ -15,6 +15,8 @@ export interface JournalRig {
   readonly notes: readonly string[]
   /** Returns a partition of the topic `events`, and creates it if needed. */
   log(partition?: number): PartitionLog
+  /** Ends the wait of the appends that the write queue holds back. */
+  passTime(): void
 }
 
 /** Opens and loads a directory whose logs sync every write, and whose journal is tiny. */
@@ -24,16 +26,20 @@ export function journalRig(
   changes: Partial<LogConfig> = {},
   partBytes = PART_BYTES,
 ): JournalRig {
+  const timers: (() => void)[] = []
   const directory = openLogDirectory({
     disk,
     path: '/data',
-    io: { mode, now: () => 0, wallTime: () => startMs },
+    io: { mode, after: (_, wake) => void timers.push(wake), now: () => 0, wallTime: () => startMs },
     journal: { partBytes, newSalt: () => 'a-salt-of-the-tests' },
   })
   const config = configOf({ flushMessages: 1, ...changes })
   const { notes } = load(directory, config)
   const log = (partition = 0) => directory.create({ topic: 'events', partition, topicId, config, nowMs: startMs })
-  return { disk, directory, notes, log }
+  const passTime = (): void => {
+    for (const wake of timers.splice(0)) wake()
+  }
+  return { disk, directory, notes, log, passTime }
 }
 
 /** Appends each value as a batch, and waits until it may be acknowledged. */

@@ -122,7 +122,7 @@ for (const mode of ['inline', 'queued'] satisfies IoMode[]) {
 
 test('a copy leaves the page cache as it was', { skip: whyNoSlowDisk() ?? false }, async t => {
   const disk = await SlowDisk.create(128)
-  const io = { mode: 'queued', now: () => 0, wallTime: () => startMs } as const
+  const io = { mode: 'queued', after: () => {}, now: () => 0, wallTime: () => startMs } as const
   const directory = openLogDirectory({ disk: nodeDisk(), path: `${disk.path}/data`, io })
   t.after(async () => {
     await directory.close(1, () => null)

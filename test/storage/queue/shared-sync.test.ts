@@ -4,6 +4,7 @@ import { withMethods } from '#src/base/objects.js'
 import { SharedSync } from '#storage/queue/shared-sync.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { configOf, put, rig, startMs, topicId, values } from '../support.js'
+import { queueOn } from './support.js'
 
 function held() {
   const syncs: PromiseWithResolvers<boolean>[] = []
@@ -69,4 +70,23 @@ test('a stop with many new logs shares its syncs, and everything survives a powe
 test('each log syncs itself if there are few, or if the shared sync fails', async () => {
   assert.equal((await stop(20, true)).shared, 0)
   assert.equal((await stop(500, false)).shared, 1)
+})
+
+/** Syncs 40 files at once, and returns how many syncs of the file system and of single files that has taken. */
+async function syncMany(isLate: boolean, isSuccess: boolean) {
+  const disk = new SimDisk()
+  const threads = disk.threads()!
+  let shared = 0
+  disk.threads = () => withMethods(threads, { fileSystemSync: async () => async () => ++shared > 0 && isSuccess })
+  const { io } = queueOn(disk)
+  io.isCheckpointLate = () => isLate
+  const files = Array.from({ length: 40 }, (_, index) => io.disk.open(`/data/${index}`, { create: true }))
+  await Promise.all(files.map(file => file.sync()))
+  return { shared, single: disk.trace.filter(line => line.startsWith('sync')).length }
+}
+
+test('a running node shares syncs only while a checkpoint is late, and only those that would wait long', async () => {
+  assert.deepEqual(await syncMany(false, true), { shared: 0, single: 40 })
+  assert.deepEqual(await syncMany(true, true), { shared: 2, single: 12 })
+  assert.deepEqual(await syncMany(true, false), { shared: 1, single: 40 })
 })

@@ -50,6 +50,7 @@ export function queueOn(disk: SimDisk, mode: 'adaptive' | 'queued' = 'queued', i
     ignoresCase,
     // A buffer is overwritten as soon as it is given back, so that a later use of it shows.
     buffers: { take: bytes => Buffer.alloc(bytes), give: buffer => void buffer.fill('?') },
+    after: () => {},
     now: () => time.now,
     wallTime: () => disk.nowMs,
     onFailure: error => failures.push(error),

@@ -7,7 +7,7 @@ import { FolderLane, WriteQueue } from '#storage/queue/write-queue.js'
 function rig() {
   const ignore = () => {}
   const share = new ThreadShare(1, () => 0, ignore)
-  const queue = new WriteQueue(ignore)
+  const queue = new WriteQueue(ignore, ignore)
   const order: string[] = []
   const fill = (
     name: string,
@@ -46,7 +46,7 @@ test('an append overtakes housekeeping, and every other operation waits for it',
   const ignore = () => {}
   const share = new ThreadShare(4, () => 0, ignore)
   const lane = new FolderLane({ write: share, read: share, sync: share, removal: share }, false)
-  const queue = new WriteQueue(ignore)
+  const queue = new WriteQueue(ignore, ignore)
   const order: string[] = []
   const named = (name: string) => ({ kind: 'write' as const, run: async () => order.push(name) })
   const slow = Promise.withResolvers<void>()

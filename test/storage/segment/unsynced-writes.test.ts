@@ -91,6 +91,7 @@ for (const mode of ['inline', 'adaptive'] as const) {
     await log().sync()
     disk.closeDescriptors(segmentPath())
     await acknowledge(log(), 'b')
+    await log().whenWritten()
     const start = disk.trace.length
     await log().sync()
     assert.deepEqual(rewritesSince(disk, start), [])

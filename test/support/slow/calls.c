@@ -58,6 +58,12 @@ static int delay_sync(void) {
 int fsync(int fd) { return delay_sync() ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fsync"))(fd); }
 int fdatasync(int fd) { return delay_sync() ? 0 : ((int (*)(int))dlsym(RTLD_NEXT, "fdatasync"))(fd); }
 
+/* Its time depends on what it has to write, so it also reaches the disk. */
+int syncfs(int fd) {
+  delay_sync();
+  return ((int (*)(int))dlsym(RTLD_NEXT, "syncfs"))(fd);
+}
+
 static void delay_write(int fd) {
   int flags = fcntl(fd, F_GETFL);
   if (flags >= 0 && (flags & O_DSYNC) != 0) delay_sync();

@@ -159,7 +159,12 @@ export function openNode(options: NodeOptions = {}): RaftNode {
   const directory = openLogDirectory({
     disk,
     path: directoryPath,
-    io: { mode: options.mode ?? 'inline', now: () => clock.now(), wallTime: () => disk.nowMs },
+    io: {
+      mode: options.mode ?? 'inline',
+      after: (ms, wake) => void clock.at(clock.now() + ms, wake),
+      now: () => clock.now(),
+      wallTime: () => disk.nowMs,
+    },
   })
   const raft = raftConfig(nodeId, {
     directoryId: directory.metaProperties!.directoryId!,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { IncrementalAlterConfigs } from '#protocol/messages/incremental-alter-configs.js'
 import { ResourceType } from '#src/metadata/image.js'
+import { wasKilled } from '#src/metadata/registration/recovery-features.js'
 import { parseSyncClaim } from '#src/repair/log-ends/sync-claim-file.js'
 import { copyDisk } from '../../../sim/disk-files.js'
 import { StallingCluster, type StallingNode } from '../../health/stalling-cluster.js'
@@ -179,6 +180,24 @@ test('a journal that cannot be replayed voids the claim for all topics', async t
   for (const [{ disk }, path] of paths) disk.rename(`${path}/a-0`, `${path}/elsewhere`)
   await start(second, third)
   assert.deepEqual(ends(), [null, null])
+})
+
+test('a killed process counts as killed only if its journal could be replayed', async t => {
+  const { cluster, second, third, write, start, untilInSync } = await begin(t)
+  const isKilledAfter = async (change: (path: string) => void) => {
+    await write()
+    const path = second.pathOf('a')
+    second.kill()
+    change(path)
+    await start(second)
+    return wasKilled(third.broker.parts!.image().cluster.broker(2))
+  }
+  second.pageCacheId = 'one boot'
+  await cluster.finish(second.restart())
+  await untilInSync()
+  assert.equal(await isKilledAfter(() => {}), true)
+  await untilInSync()
+  assert.equal(await isKilledAfter(path => second.disk.rename(`${path}/a-0`, `${path}/elsewhere`)), false)
 })
 
 for (const id of [2, 3]) {
