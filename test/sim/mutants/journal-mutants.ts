@@ -18,7 +18,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: reuses a part before its segments are synced',
-    seed: 6,
+    seed: 22,
     file: 'storage/journal/parts.js',
     find: ' && this.#needed[0].users.size === 0',
     put: '',
@@ -62,7 +62,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: is removed before the replayed segments are synced',
-    seed: 33,
+    seed: 61,
     file: 'storage/directory/finish-replay.js',
     find: 'for (const range of replay.written)',
     put: 'for (const range of [])',
@@ -81,7 +81,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'journal: trusts a sync through a new descriptor',
-    seed: 4,
+    seed: 10,
     file: 'storage/segment/segment.js',
     find: 'return this.#needsCertainSyncs ?',
     put: 'return false ?',
