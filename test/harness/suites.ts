@@ -308,7 +308,10 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       guards: ['storage', 'src/replication', 'src/raft'],
       gate: { '--only one,three,failed-sync,closed-file,full-disk --cuts 6 --seed $SEED': 130 },
       long: { '--minutes 3 --seed $SEED': 300 },
-      inTurn: { '--only one,three --minutes 3 --seed $SEED --on-disk': 260 },
+      inTurn: {
+        '--only one,three --minutes 3 --seed $SEED --on-disk': 260,
+        '--only one,three --minutes 3 --seed $SEED --kill': 260,
+      },
       load: 'cpu',
     },
     mixed: {

@@ -18,6 +18,7 @@ import { READ_COMMITTED } from '../../sim/client/reader.js'
 import { Crash, Fenced, MustAbort, TransactionalProducer } from '../../sim/client/transactional-producer.js'
 import type { SeededRandom } from '../../support/random.js'
 import { eventually } from '../../support/wait.js'
+import { changeLog } from './changes.js'
 import { TopicLedger } from './ledger.js'
 import { SETTLE_MS, type Site } from './site.js'
 
@@ -30,6 +31,8 @@ export const LARGE_BYTES = 300 * 1024
 export interface Stage {
   readonly site: Site
   readonly random: SeededRandom
+  /** False if the nodes are only killed. */
+  readonly losesPageCache: boolean
   readonly say: (event: ChaosEvent) => void
   /** Reports an acknowledgement. The next cut waits until each activity has had one. */
   readonly progress: () => void
@@ -43,6 +46,7 @@ type Activity = (stage: Stage) => Promise<() => Promise<string>>
 export const ACTIVITIES: Readonly<Record<string, Activity>> = {
   'large batches': writeMixedSizes,
   compaction: writeCompacted,
+  'changed log': changeLog,
   'recreated topics': recreateTopics,
   'single transactions': commitSingleTransactions,
 }

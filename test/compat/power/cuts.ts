@@ -27,6 +27,8 @@ export interface Life {
   readonly nodes: number
   readonly fileSystem: FileSystem
   readonly isOnDisk: boolean
+  /** Whether a cut only kills the processes. */
+  readonly onlyKills: boolean
   readonly cuts: number
   /** The life ends before it has had all of its cuts if the command has run for this long. */
   readonly minutes: number | undefined
@@ -41,8 +43,10 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
   const volumes: Volume[] = []
   for (let id = 1; id <= life.nodes; id++)
     volumes.push(await create(context, join(folder, `volume-${id}`), life.fileSystem))
-  const site = await Site.start(context, life.name, volumes, setting)
-  const load = new Load(site, life.seed + 1)
+  const site = await Site.start(context, life.name, volumes, setting, ['data', 'other-data'])
+  const cut = (nodes: readonly TestNode[]) =>
+    life.onlyKills ? Promise.all(nodes.map(node => node.kill())) : site.cutPower(nodes)
+  const load = new Load(site, life.seed + 1, !life.onlyKills)
   context.defer(() => load.kill())
   await load.start(dirname(site.nodes[0]!.logFile))
 
@@ -55,7 +59,7 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
       story.push(ids)
       const verifyFlood = round % 4 === 1 ? await floodJournal(site, `flood-${round}`, random) : null
       if (verifyFlood === null) await pause(random.below(WRITING_MS_MAX))
-      await site.cutPower(nodes)
+      await cut(nodes)
 
       if (round % 4 === 0 && story.length < life.cuts) {
         // Replaying takes milliseconds, and the coordinators recover much later, so each magnitude is equally likely.
@@ -63,7 +67,7 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
         await launchUntilFirstWrite(nodes)
         await pause(delayMs)
         story.push(`${ids} after ${delayMs} ms of recovery`)
-        await site.cutPower(nodes)
+        await cut(nodes)
       }
       await Promise.all(nodes.map(node => node.start()))
       await load.untilProgress()
@@ -74,7 +78,8 @@ export async function runLife(context: SuiteContext, life: Life, setting: Settin
     console.log(`${life.name} has failed at or after the last cut of these nodes: ${story.join(', ')}`)
     throw error
   } finally {
-    const flags = `--only ${life.part} --seed ${life.seed} --cuts ${story.length}${life.isOnDisk ? ' --on-disk' : ''}`
+    const toggles = `${life.isOnDisk ? ' --on-disk' : ''}${life.onlyKills ? ' --kill' : ''}`
+    const flags = `--only ${life.part} --seed ${life.seed} --cuts ${story.length}${toggles}`
     console.log(`${life.name}: ${story.length} cuts ran. To repeat them: ${flags}`)
   }
 }

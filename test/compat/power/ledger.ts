@@ -19,6 +19,8 @@ import { SETTLE_MS } from './site.js'
 export class TopicLedger {
   readonly name: string
   readonly topicId: string
+  /** Where reads begin. */
+  startOffset = 0
   readonly #client: ClusterClient
   #ledger: Ledger
   #sent = 0
@@ -51,12 +53,12 @@ export class TopicLedger {
   }
 
   /** Writes one record, and repeats it until it is acknowledged. Returns its offset. */
-  write(bytes: number): Promise<number> {
-    return this.#client.until(`a write to ${this.name}`, SETTLE_MS, () => this.writeOnce(bytes))
+  write(bytes: number, mustStay = true): Promise<number> {
+    return this.#client.until(`a write to ${this.name}`, SETTLE_MS, () => this.writeOnce(bytes, mustStay))
   }
 
   /** Sends one record, whose key has this size. Rejects unless it is acknowledged. */
-  async writeOnce(bytes: number): Promise<number> {
+  async writeOnce(bytes: number, mustStay = true): Promise<number> {
     const { topicId } = this
     const value = `${topicId}:${this.#sent++}`
     const record = { key: Buffer.alloc(bytes, value), value: Buffer.from(value), timestamp: Date.now() }
@@ -64,14 +66,15 @@ export class TopicLedger {
     const { responses } = await (await this.#leader()).send(Produce, 13, { acks: -1, timeoutMs: 5000, topicData })
     const { errorCode, baseOffset } = responses[0]!.partitionResponses[0]!
     if (errorCode !== ErrorCode.NONE) throw new RefusedError('Produce', errorCode)
-    const conflict = this.#ledger.acknowledge(value, baseOffset)
+    const conflict = mustStay ? this.#ledger.acknowledge(value, baseOffset) : null
     assert(conflict === null, conflict?.text)
     return baseOffset
   }
 
   /** Returns the values of all records by offset. */
   read(): Promise<Map<number, string>> {
-    return readLog(this.name, next => this.#client.until(`${this.name} at ${next}`, SETTLE_MS, () => this.#fetch(next)))
+    const fetch = (next: number) => this.#client.until(`${this.name} at ${next}`, SETTLE_MS, () => this.#fetch(next))
+    return readLog(this.name, fetch, { start: this.startOffset })
   }
 
   /** Throws unless the topic has each acknowledged record at its offset, and no duplicate or record of another topic. */

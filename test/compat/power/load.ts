@@ -19,6 +19,7 @@ const COMMITS = 'offset commits'
 export class Load {
   readonly #site: Site
   readonly #random: SeededRandom
+  readonly #losesPageCache: boolean
   readonly #checker = new HistoryChecker()
   readonly #meter = new GapMeter()
   readonly #workload: Workload
@@ -35,7 +36,8 @@ export class Load {
     if (event.e === 'processing' && event.event.e === 'transactionCommitted') this.#progress(event.group)
   }
 
-  constructor(site: Site, seed: number) {
+  constructor(site: Site, seed: number, losesPageCache: boolean) {
+    this.#losesPageCache = losesPageCache
     this.#site = site
     this.#random = new SeededRandom(seed)
     const options = { client: site.client, movesBetween: [], changesTopics: false, intervalMs: INTERVAL_MS }
@@ -49,7 +51,7 @@ export class Load {
     this.#workload.broken.catch(onError)
     const stage = { site: this.#site, random: this.#random, say: this.#say, signal: this.#ending.signal }
     this.#activities = Object.entries(ACTIVITIES).map(([name, run]) =>
-      run({ ...stage, progress: () => this.#progress(name) }),
+      run({ ...stage, losesPageCache: this.#losesPageCache, progress: () => this.#progress(name) }),
     )
     for (const activity of this.#activities) activity.catch(onError)
     await this.untilProgress(PROCESSING.map(([group]) => group))

@@ -41,6 +41,7 @@ root.`,
     seed: number('the seed for the moments of the cuts and for the load', 1),
     jobs: number('the number of clusters that run at the same time', 2),
     'on-disk': toggle('keep the volumes on disk instead of in memory, so that more cuts meet a running sync'),
+    kill: toggle('only kill the processes at each cut, and keep their page cache'),
     program: text('NAME', `test this release, commit or main.js instead; ${EARLIER} must fail`),
     earlier: text('NAME', 'the release, commit or main.js for the part earlier', EARLIER),
     override: texts('NAME=VALUE', 'set a broker config'),
@@ -116,10 +117,10 @@ async function findProgram(name: string): Promise<string> {
 function* planLives(
   sizes: readonly [name: string, nodes: number][],
   fileSystems: readonly FileSystem[],
-  flags: { cuts: number; minutes: number | undefined; seed: number; 'on-disk': boolean },
+  flags: { cuts: number; minutes: number | undefined; seed: number; 'on-disk': boolean; kill: boolean },
 ): Iterable<Life> {
   if (sizes.length === 0) return
-  const { minutes, 'on-disk': isOnDisk } = flags
+  const { minutes, 'on-disk': isOnDisk, kill: onlyKills } = flags
   const count =
     minutes === undefined ? Math.ceil(flags.cuts / sizes.length / CUTS_PER_LIFE_MAX) * sizes.length : Infinity
   for (let at = 0; at < count && (at < sizes.length || !isTimeOver(minutes)); at++) {
@@ -129,6 +130,6 @@ function* planLives(
     const seed = flags.seed + 3 * round + index
     const fileSystem = fileSystems[seed % fileSystems.length]!
     const cuts = minutes === undefined ? Math.floor((flags.cuts + at) / count) : CUTS_PER_LIFE_MAX
-    yield { name: `${part}-${round + 1}`, part, nodes, fileSystem, isOnDisk, cuts, minutes, seed }
+    yield { name: `${part}-${round + 1}`, part, nodes, fileSystem, isOnDisk, onlyKills, cuts, minutes, seed }
   }
 }

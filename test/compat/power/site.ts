@@ -46,12 +46,14 @@ export class Site {
     name: string,
     volumes: readonly Volume[],
     { programs, overrides }: Setting,
+    directoryNames: readonly string[] = ['data'],
   ): Promise<Site> {
     const port = await freePort(2 * volumes.length)
     const nodes = volumes.map(({ path }, at) => {
       const place = { folder: join(path, '..'), data: join(path, 'data'), port: port + 2 * at }
       return new TestNode({
         ...place,
+        directories: directoryNames.map(one => join(path, one)),
         id: at + 1,
         programs,
         name: `power/${name}/node-${at + 1}`,

@@ -4,17 +4,17 @@ import { recordsIn } from '../../sim/client/reader.js'
 import type { fetchPartition } from '../clients/partition-requests.js'
 
 /**
- * Reads a partition from offset 0 to its high watermark, and returns the values by offset. With `isCommitted`, it ends
+ * Reads a partition from `start` to its high watermark, and returns the values by offset. With `isCommitted`, it ends
  * at the last stable offset, and `fetchAt` must ask for `read_committed`. An error or an empty response before the end
  * throws, so `fetchAt` must retry where those are allowed.
  */
 export async function readLog(
   name: string,
   fetchAt: (offset: number) => ReturnType<typeof fetchPartition>,
-  { isCommitted = false, textOf = (value: Buffer) => value.toString() } = {},
+  { start = 0, isCommitted = false, textOf = (value: Buffer) => value.toString() } = {},
 ): Promise<Map<number, string>> {
   const values = new Map<number, string>()
-  for (let from = 0; ;) {
+  for (let from = start; ;) {
     const data = await fetchAt(from)
     assert(
       data.errorCode === ErrorCode.NONE && 'highWatermark' in data,
