@@ -33,8 +33,8 @@ export interface LogCleanerOptions {
 
 /** The cleaner yields to the event loop after it has planned this many logs. */
 const PLANS_PER_SLICE = 200
-/** For this long, the result of planning all logs decides the order of the rounds. */
-const AGENDA_MS = 1000
+/** The result of planning all logs orders the rounds for this long per log, so planning takes a fixed share of time. */
+const AGENDA_MS_PER_LOG = 10
 /**
  * The first pause before an uncleanable log is tried again. The pause doubles after each failure, because each attempt
  * may read the whole log.
@@ -97,7 +97,7 @@ export class LogCleaner {
   #isOverdueTurn = false
   /** The logs that needed a round when all were last planned, and have not had it yet. */
   #agenda: Choice[] = []
-  #agendaMs = -Infinity
+  #planned = { atMs: -Infinity, logs: 0 }
   #isRunning = false
 
   constructor(options: LogCleanerOptions) {
@@ -107,6 +107,12 @@ export class LogCleaner {
   /** Lists the uncleanable logs. A log stays in the list while its compaction is being retried. */
   uncleanableLogs(): UncleanableLog[] {
     return this.#compactedLogs().flatMap(log => this.#failures.get(log) ?? [])
+  }
+
+  /** Whether the next round can be chosen without looking at all logs. */
+  hasAgenda(nowMs: number): boolean {
+    const { atMs, logs } = this.#planned
+    return this.#agenda.length > 0 && Math.abs(nowMs - atMs) < logs * AGENDA_MS_PER_LOG
   }
 
   #compactedLogs(): PartitionLog[] {
@@ -135,12 +141,13 @@ export class LogCleaner {
   async #choose(nowMs: number, expiryMs: number): Promise<Choice | null> {
     const { directory, pace } = this.#options
     if (directory.offline !== null) return null
-    const next = Math.abs(nowMs - this.#agendaMs) < AGENDA_MS ? await this.#takeNext(nowMs, expiryMs) : null
+    const next = this.hasAgenda(nowMs) ? await this.#takeNext(nowMs, expiryMs) : null
     if (next !== null) return next
 
+    const logs = this.#compactedLogs()
     this.#agenda = []
-    this.#agendaMs = nowMs
-    for (const [index, log] of this.#compactedLogs().entries()) {
+    this.#planned = { atMs: nowMs, logs: logs.length }
+    for (const [index, log] of logs.entries()) {
       if (index % PLANS_PER_SLICE === PLANS_PER_SLICE - 1) await pace?.(0)
       const choice = await this.#consider(log, nowMs, expiryMs)
       if (choice !== null) this.#agenda.push(choice)

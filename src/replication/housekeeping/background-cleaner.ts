@@ -111,12 +111,12 @@ export class BackgroundCleaner {
     })
   }
 
-  /** Compacts the dirtiest log of a directory, then enforces the retention of all its compacted logs. */
+  /** Compacts one log of a directory. Before all its logs are planned again, enforces their retention. */
   async #round(worker: DirectoryCleaner): Promise<void> {
     let isCompacted = false
     try {
       isCompacted = await this.#compactDirtiest(worker)
-      await this.#enforceRetention(worker)
+      if (!worker.cleaner.hasAgenda(this.#clock.wallTime())) await this.#enforceRetention(worker)
     } catch (error) {
       // A failed log directory was already logged when it went offline.
       const isExpected = error instanceof LogError || error instanceof CompactionAbortedError

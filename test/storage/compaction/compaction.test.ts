@@ -309,6 +309,35 @@ test('the cleaner takes the dirtiest log first and remembers how far it came', a
   assert.deepEqual(left(log), ['a=3', 'b=1'])
 })
 
+test('rounds in quick succession do not plan all logs again, and later ones do', async () => {
+  const { directory, log } = rig(compacted)
+  for (let partition = 0; partition < 20; partition++) {
+    const one = directory.create({
+      topic: 'events',
+      partition,
+      topicId: log.topicId,
+      config: log.config,
+      nowMs: startMs,
+    })
+    put(one, ['a=1', 'a=2'])
+    one.roll(startMs)
+  }
+  let plans = 0
+  const lastStableOffsetOf = ({ logEndOffset }: PartitionLog): number => {
+    plans++
+    return logEndOffset
+  }
+  const cleaner = new LogCleaner({ directory, lastStableOffsetOf, createMap: () => new OffsetMap(1 << 16, 0.9) })
+  const plansOfRound = async (nowMs: number): Promise<number> => {
+    plans = 0
+    assert.notEqual(await cleaner.clean(nowMs), null)
+    return plans
+  }
+  assert.equal(await plansOfRound(startMs), 21)
+  assert.equal(await plansOfRound(startMs + 199), 1)
+  assert.equal(await plansOfRound(startMs + 200), 21)
+})
+
 /**
  * Returns a cleaner, and a log in which a transaction has overwritten a value.
  * Only the COMMIT marker is not synced.
