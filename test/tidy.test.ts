@@ -590,9 +590,9 @@ test('every test stands where its subject stands', () => {
   expectNone(problems, 'test/<path of the subject>.test.ts')
 })
 
-/** The files of src/ that may write with node:fs: the helper, the folder store, temporary data, and the build. */
+/** The files of src/ that may write with node:fs: the helper, the log, the folder store, temporary data, the build. */
 const WRITERS =
-  /^src\/(cli\/(durable-file|make-code-cache|packaging\/.*)|object-store\/folder\/.*|runtime\/node\/temporary-directory)\.ts$/
+  /^src\/(cli\/(durable-file|make-code-cache|node\/logger|packaging\/.*)|object-store\/folder\/.*|runtime\/node\/temporary-directory)\.ts$/
 const WRITING_CALLS = /\b((writeFile|appendFile|copyFile|cp|rename|mkdir)(Sync)?|createWriteStream)\b/
 
 test('files are written through the helper that syncs them', () => {

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict'
+import { spawnSync } from 'node:child_process'
+import { closeSync, openSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { runOrThrow } from '../../../harness/process.js'
+import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
 test('a client that raises the log level does not silence the audit log', async () => {
   const script = `
@@ -11,6 +15,26 @@ test('a client that raises the log level does not silence the audit log', async 
     for (const child of children) child.info({}, 'line')`
   const { stdout } = await runOrThrow(process.execPath, ['--input-type=module', '-e', script])
   assert.equal(JSON.parse(stdout).component, 'audit')
+})
+
+test('lines for a file are written off the event loop, and none is lost at an uncaught error', t => {
+  const path = join(scratchFolder(t), 'log')
+  const script = `
+    const { createLogger } = await import('${new URL('../../../../src/cli/node/logger.js', import.meta.url)}')
+    const { logger } = await createLogger('info', 'json')
+    for (const text of ['a', 'b', 'c']) logger.info({}, text)
+    console.error(process.getBuiltinModule('fs').readFileSync(${JSON.stringify(path)}, 'utf8').includes('"b"') ? 'at once' : 'later')
+    throw new Error('a bug')`
+  const output = openSync(path, 'a')
+  const { stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], { stdio: [0, output, 'pipe'] })
+  closeSync(output)
+  assert.match(String(stderr), /^later/)
+  assert.deepEqual(
+    readFileSync(path, 'utf8')
+      .match(/(?<="msg":")./g)
+      ?.sort(),
+    ['a', 'b', 'c'],
+  )
 })
 
 for (const format of ['json', 'text']) {
