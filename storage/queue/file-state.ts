@@ -31,6 +31,8 @@ interface Piece {
 const PIECES_MAX = 512
 /** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
+/** The same for a held append. Its buffer may outlive many young objects, so the collector would free it late. */
+const HELD_BORROWED_BYTES_MIN = 2048
 /** A larger append gets a thread of its own, because a group would copy it again. */
 const GROUPED_BYTES_MAX = 64 * 1024
 const DOUBLED_BYTES_MAX = 64 * 1024
@@ -196,7 +198,8 @@ export class FileState {
     if (fits && this.#context.queue.tryExtend(this.#lane, run!, 0, true)) fill(last, source, start, end)
     else {
       const runBytes = Math.min(run === null ? this.#writtenBytes >> 1 : lengthOf(run.pieces), DOUBLED_BYTES_MAX)
-      this.#queuePiece(this.#copyOf([source.subarray(start, end)], runBytes), true)
+      const bytesMin = Math.max(runBytes, end - start) < HELD_BORROWED_BYTES_MIN ? 0 : BORROWED_BYTES_MIN
+      this.#queuePiece(this.#copyOf([source.subarray(start, end)], Math.max(runBytes, bytesMin)), true)
     }
     this.stored.modifiedMs = Number.NaN
   }

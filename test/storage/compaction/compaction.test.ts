@@ -315,7 +315,7 @@ test('rounds in quick succession do not plan all logs again, and later ones do',
     const one = directory.create({
       topic: 'events',
       partition,
-      topicId: log.topicId,
+      topicId: log.topicId!,
       config: log.config,
       nowMs: startMs,
     })
