@@ -106,8 +106,8 @@ export class Journal {
     return this.#parts.isFull || this.space.isShort || this.#isStopped
   }
 
-  get isCheckpointLate(): boolean {
-    return this.#parts.isCheckpointLate
+  get parts(): Pick<Parts, 'isCheckpointLate' | 'syncsWanted'> {
+    return this.#parts
   }
 
   /** The number of the latest entry. */

@@ -24,6 +24,10 @@ const USERS_PER_PART = 16
 const WAITING_PARTS_MAX = 8
 /** The parts from this one on fill up only as fast as the checkpoint advances. */
 const PACED_PARTS_MIN = 11
+/** Few logs sync at a time, so that frames seldom wait behind them. A late checkpoint syncs its logs in 16 turns. */
+const SYNCS_MIN = 2
+const SYNCS_MAX = 256
+const LATE_TURNS = 16
 
 /**
  * Decides where in the file the next frame goes. The file consists of parts of equal size, which pass these states:
@@ -57,6 +61,12 @@ export class Parts {
   /** Whether a whole part has filled up since the oldest one should have been retired. */
   get isCheckpointLate(): boolean {
     return this.#needed.length > WAITING_PARTS_MAX + 1
+  }
+
+  /** How many logs should sync at a time. */
+  get syncsWanted(): number {
+    const users = this.isCheckpointLate ? (this.#begun?.users ?? 0) : 0
+    return Math.min(SYNCS_MAX, Math.max(SYNCS_MIN, Math.ceil(users / LATE_TURNS)))
   }
 
   /**

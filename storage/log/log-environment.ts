@@ -49,10 +49,6 @@ const INDEX_PAGES_MAX = 512
 /** The size of the buffer for batch headers. One read covers many small batches, and is still cheap. */
 const SCRATCH_BYTES = 8192
 
-/** How many logs sync in the background at a time: usually, and while the journal is about to fill up. */
-const SYNCS_MAX = 2
-const LATE_SYNCS_MAX = 256
-
 /** Matches the files of a partition's segments. The metadata log has its own repair. */
 const SEGMENT_FILE = /(?<!__cluster_metadata-0)[/\\]\d{20}\.(log|index|timeindex|txnindex)$/
 
@@ -79,7 +75,7 @@ export class LogEnvironment {
   /** All directories of a node share it. */
   readonly producerLimit: ProducerLimit
   /** Limits background syncs, so that they do not slow down the syncs that clients wait for. */
-  readonly backgroundSyncs = new Limiter(() => (this.journal.isCheckpointLate ? LATE_SYNCS_MAX : SYNCS_MAX))
+  readonly backgroundSyncs = new Limiter(() => this.journal.parts.syncsWanted)
   /** Called when a log gets a deadline for its next sync (`flush.ms`), or when that deadline may have changed. */
   onFlushDue: ((log: TimedFlush) => void) | null = null
   /**
@@ -118,7 +114,7 @@ export class LogEnvironment {
     this.setAside = new SetAsideStore(options.io, options.path)
     const file = new JournalFile(options.system, options.io, options.path)
     this.journal = new Journal(file, options.journal, cause => this.fail('writing the journal', cause))
-    options.io.isCheckpointLate = () => this.journal.isCheckpointLate
+    options.io.isCheckpointLate = () => this.journal.parts.isCheckpointLate
     this.#failure = options.failure ?? null
     this.#onFailure = options.onFailure
     this.onRestored = options.onRestored

@@ -25,13 +25,12 @@ function busyParts() {
   return { parts, fill, sync }
 }
 
-test('a checkpoint is late when it has not ended within a part', () => {
+test('a checkpoint that has not ended within a part is late, and syncs more logs at a time', () => {
   const { parts, fill } = busyParts()
-  const isLateAt = (count: number): boolean => {
-    fill(count)
-    return parts.isCheckpointLate
-  }
-  assert.deepEqual([1, 9, 9.1].map(isLateAt), [false, false, true])
+  fill(9)
+  assert.deepEqual({ isLate: parts.isCheckpointLate, syncs: parts.syncsWanted }, { isLate: false, syncs: 2 })
+  fill(9.1)
+  assert.deepEqual({ isLate: parts.isCheckpointLate, syncs: parts.syncsWanted }, { isLate: true, syncs: 13 })
 })
 
 test('the last parts fill up in step with the checkpoint, and its last log holds up nobody', () => {
