@@ -176,9 +176,9 @@ export interface File {
   append(chunks: readonly Uint8Array[]): void
   /**
    * Tries to let the next append bypass the write queue. If this returns true, that append is written synchronously,
-   * and the caller must not change the file in between.
+   * and the caller must not change the file in between. The default of `isWanted` is the folder's last choice.
    */
-  reserveInline?(): boolean
+  reserveInline?(isWanted?: boolean): boolean
   /** Like `appendFrom`, for bytes that the journal makes durable. The write queue holds them back for a while. */
   appendBehind?(buffer: Buffer, start: number, end: number): void
   /** Like `append` for the bytes `buffer[start, end)`, so that the caller need not create a view. */

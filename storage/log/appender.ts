@@ -120,6 +120,8 @@ export class Appender {
     environment.bytesAppended += this.#bytes
     environment.journal.space.noteAppended(this.#bytes)
     segment.noteWritten(this.#bytes, environment.bytesAppended)
+    if (pieces === 1 && this.#route === 'inline')
+      environment.lastWrite.note(segment, this.#buffers[0]!, this.#starts[0]!, this.#ends[0]!)
     state.logEndOffset = this.#stagedEnd
     state.producers.endOffset = this.#stagedEnd
     this.#clear()
@@ -135,9 +137,9 @@ export class Appender {
   }
 
   /** A log that syncs every write waits for a thread anyway, so it has nothing to gain from blocking the event loop. */
-  #chooseRoute(segment: Segment): Route {
+  #chooseRoute({ file }: Segment): Route {
     const { syncsEveryWrite, usesJournal } = this.#state
-    if (segment.reserveInline(!syncsEveryWrite)) return 'inline'
+    if (file.reserveInline?.(!syncsEveryWrite) !== false) return 'inline'
     return syncsEveryWrite && usesJournal ? 'behind' : 'queued'
   }
 

@@ -13,6 +13,7 @@ import { DamageError } from '../segment/damage.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
+import { LastWrite } from './last-write.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo
@@ -62,6 +63,7 @@ export class LogEnvironment {
   readonly scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
   /** A shared cursor that reads batch headers into `scratch`. Only one caller may use it at a time. */
   readonly cursor = new HeaderCursor(this.scratch)
+  readonly lastWrite = new LastWrite()
   /** A record is assumed to stay in the page cache until this many newer bytes have been appended. */
   readonly recentBytesMax: number = 1024 * 1024 * 1024
   readonly checkpointRecoveryPoints: () => void

@@ -361,6 +361,11 @@ export class PartitionLog {
     return this.#reader.countIntactBytes(location, buffer, at)
   }
 
+  /** Copies a slice that was just located, if it is the last write and still in memory. Returns whether it did. */
+  readLastWrite(location: ReadLocation, target: Buffer, at: number, now: number): boolean {
+    return this.state.environment.lastWrite.readInto(location, target, at, now)
+  }
+
   /** Like `readInto`, but in the thread pool. Use it for records that may have left the page cache. */
   readIntoAsync(location: ReadLocation, target: Buffer, at: number): Promise<number> {
     return this.#reader.readIntoAsync(location, target, at)

@@ -35,6 +35,7 @@ const BORROWED_BYTES_MIN = 12 * 1024
 const HELD_BORROWED_BYTES_MIN = 2048
 /** A larger append gets a thread of its own, because a group would copy it again. */
 const GROUPED_BYTES_MAX = 64 * 1024
+/** The buffers of a held append double up to this size. */
 const DOUBLED_BYTES_MAX = 64 * 1024
 /** Once the device is fast again, up to this many queued bytes are written on the event loop to empty the queue. */
 const CATCH_UP_BYTES_MAX = 8 * 1024 * 1024
@@ -56,15 +57,11 @@ export class FileState {
   #pieces: Piece[] = []
   /** The last queued append. Further appends are merged into it until it starts. */
   #append: (QueuedOperation & { readonly pieces: Piece[] }) | null = null
-  /** The size of the last append that was written. The next one will probably be similar. */
-  #writtenBytes = 0
   /** The number of queued operations on this file. */
   #changes = 0
   /** Whether this file's last queued operation was one that appends may overtake. See `WriteQueue.addAside`. */
   #wasAside = false
   #isInlineReserved = false
-  /** Whether the file's owner has asked for appends on the event loop. No other file is ever written there. */
-  #prefersInline = false
 
   constructor(context: QueueContext, lane: FolderLane, folder: StoredName, name: string, isStored: boolean) {
     this.#context = context
@@ -145,12 +142,12 @@ export class FileState {
   }
 
   /** Lets the next append bypass the queue, if the directory is fast and idle. Returns whether it will. */
-  reserveInline(): boolean {
+  reserveInline(isWanted = this.#lane.writesInline): boolean {
     const { isFast, queue } = this.#context
-    this.#prefersInline = true
+    this.#lane.writesInline = isWanted
     // If another program has resized the file, leave the append to `#writeTo`.
     const hasItsSize = this.stored.file?.size === this.stored.size
-    this.#isInlineReserved = isFast && queue.isClear(this.#lane) && this.#changes === 0 && hasItsSize
+    this.#isInlineReserved = isWanted && isFast && queue.isClear(this.#lane) && this.#changes === 0 && hasItsSize
     return this.#isInlineReserved
   }
 
@@ -189,26 +186,22 @@ export class FileState {
     this.#context.onInlineAppend(startedAt, endedAt)
   }
 
-  /** See `File.appendBehind`. The buffers of a held append double in size, so most appends allocate nothing. */
+  /** See `File.appendBehind`. Most appends fit into the last buffer, and allocate nothing. */
   appendBehind(source: Buffer, start: number, end: number): void {
-    this.#prefersInline = false
     const run = this.#append
     const last = run?.pieces[run.pieces.length - 1]
     const fits = last !== undefined && last.filled + end - start <= last.buffer.length
     if (fits && this.#context.queue.tryExtend(this.#lane, run!, 0, true)) fill(last, source, start, end)
     else {
-      const runBytes = Math.min(run === null ? this.#writtenBytes >> 1 : lengthOf(run.pieces), DOUBLED_BYTES_MAX)
+      const runBytes = run === null ? 0 : Math.min(lengthOf(run.pieces), DOUBLED_BYTES_MAX)
       const bytesMin = Math.max(runBytes, end - start) < HELD_BORROWED_BYTES_MIN ? 0 : BORROWED_BYTES_MIN
       this.#queuePiece(this.#copyOf([source.subarray(start, end)], Math.max(runBytes, bytesMin)), true)
     }
-    this.stored.modifiedMs = Number.NaN
   }
 
   #queueAppend(chunks: readonly Uint8Array[]): void {
     const piece = this.#copyOf(chunks)
-    if (piece.length === 0) return
-    this.#queuePiece(piece, false)
-    this.stored.modifiedMs = Number.NaN
+    if (piece.length > 0) this.#queuePiece(piece, false)
   }
 
   #queuePiece(piece: Piece, isHeld: boolean): void {
@@ -229,6 +222,7 @@ export class FileState {
       this.#append = operation
     }
     this.#pieces.push(piece)
+    this.stored.modifiedMs = Number.NaN
   }
 
   /**
@@ -293,7 +287,7 @@ export class FileState {
     const chunks = pieces.map(({ buffer, filled }) => buffer.subarray(0, filled))
     // If the device is fast, write a small backlog on the event loop, so that later appends can bypass the queue.
     // Under steady load the queue would otherwise never empty, as new appends arrive during each asynchronous write.
-    if (!this.#prefersInline || !isFast || lengthOf(pieces) > CATCH_UP_BYTES_MAX || this.#lane.length > 1)
+    if (!this.#lane.writesInline || !isFast || lengthOf(pieces) > CATCH_UP_BYTES_MAX || this.#lane.length > 1)
       return (writer ?? threads).append(file, chunks)
     const startedAt = now()
     file.append(chunks)
@@ -305,7 +299,6 @@ export class FileState {
     const nowMs = this.#context.now()
     const kept = pieces.filter(({ length }) => length > 0)
     this.#pieces.splice(0, kept.length)
-    this.#writtenBytes = lengthOf(pieces)
     for (const { buffer, isBorrowed } of pieces) if (isBorrowed) this.#context.buffers!.give(buffer)
     const { modifiedMs } = this.stored
     for (const { length } of kept) this.stored.grow(length, nowMs)

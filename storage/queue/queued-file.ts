@@ -63,8 +63,8 @@ export class QueuedFile implements File {
     return this.#open.readAsync(target, offset, length, position)
   }
 
-  reserveInline(): boolean {
-    return this.#open.reserveInline()
+  reserveInline(isWanted?: boolean): boolean {
+    return this.#open.reserveInline(isWanted)
   }
 
   append(chunks: readonly Uint8Array[]): void {

@@ -28,6 +28,8 @@ export class FolderLane {
   readonly isIndependent: boolean
   /** False if the folder may be on another file system than its log directory, so that a shared sync may miss it. */
   mayShareSyncs: boolean
+  /** Whether the folder's log has asked for appends on the event loop. No file of another folder is written there. */
+  writesInline = false
   first: Entry | null = null
   last: Entry | null = null
   /** The number of queued operations. Once it exceeds `SHORT_LANE_MAX`, `isLong` stays set until the lane is empty. */

@@ -7,8 +7,6 @@ import type { IndexPageCache } from './index-page-cache.js'
 export interface IndexOwner {
   readonly disk: Disk
   readonly pages: IndexPageCache
-  /** Whether the segment's batches may be written on the event loop, and so its indexes too. */
-  readonly writesInline?: boolean
   /** The path of the segment's file with this suffix. */
   pathOf(suffix: string): string
 }
@@ -153,7 +151,7 @@ export class IndexFile {
     if (file.size !== length) file.truncate(length)
     if (this.#pendingCount > 0) {
       // Bypass the queue if possible, because a queued write makes the following appends of the log wait too.
-      if (this.#home.writesInline === true) file.reserveInline?.()
+      file.reserveInline?.()
       file.appendFrom(this.#pending, 0, this.#pendingCount * this.entryBytes)
       this.#stored += this.#pendingCount
       this.#pendingCount = 0

@@ -96,7 +96,6 @@ export class Segment implements IndexOwner {
    * writes: it has promised nothing, and might have to write a whole segment again.
    */
   #needsCertainSyncs = false
-  #writesInline = false
 
   constructor(options: SegmentOptions) {
     this.#environment = options.environment
@@ -126,17 +125,6 @@ export class Segment implements IndexOwner {
   /** Bytes that this process appended, including truncated ones. */
   get appendedBytes(): number {
     return this.#appendedBytes
-  }
-
-  get writesInline(): boolean {
-    return this.#writesInline
-  }
-
-  /** Notes whether the log wants to write on the event loop. Returns whether the next append will do so. */
-  reserveInline(isWanted: boolean): boolean {
-    this.#writesInline = isWanted
-    const { file } = this
-    return file.reserveInline === undefined || (isWanted && file.reserveInline())
   }
 
   /** Call this before the batch at `at` in `buffer` is appended to the log file. */

@@ -392,13 +392,14 @@ export class FetchHandler {
     const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
     if (isConsumer(operation.parameters.replicaId)) {
       for (const asked of partitions) {
-        if (this.#needsOwnBuffer(operation, asked, rangeBytesMin, now)) this.#readChecked(operation, asked, buffers)
+        if (this.#needsOwnBuffer(operation, asked, rangeBytesMin, now))
+          this.#readChecked(operation, asked, buffers, now)
         if (version < EMPTY_END_FROM && isEmptyEnd(operation.parameters, asked.bytes)) asked.bytes = 0
       }
     }
     const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
     this.#options.budget.take(response.bufferBytes)
-    if (!this.#fill(operation, response)) {
+    if (!this.#fill(operation, response, now)) {
       this.#release(response)
       this.#respond(operation, now, buffers)
       return
@@ -424,12 +425,12 @@ export class FetchHandler {
   }
 
   /** Reads a partition's records into a new entry of `buffers`, and keeps only their whole, intact batches. */
-  #readChecked(operation: FetchOperation, asked: FetchPartition, buffers: Buffer[]): void {
+  #readChecked(operation: FetchOperation, asked: FetchPartition, buffers: Buffer[], now: Millis): void {
     const length = asked.bytes
     const target = this.loads.allocate(length)
     buffers.push(target)
     try {
-      asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true)
+      asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true, now)
       if (operation.parameters.skipsEmpty) asked.bytes = dropEmptyBatches(target, asked.bytes)
       asked.checked = target.subarray(0, asked.bytes)
     } catch (error) {
@@ -438,10 +439,11 @@ export class FetchHandler {
   }
 
   /** Reads records from memory or the page cache. Returns how many of the bytes may be sent. */
-  #readPiece({ partition, from, length, target, at }: RecordPiece, mustCheck: boolean): number {
+  #readPiece({ partition, from, length, target, at }: RecordPiece, mustCheck: boolean, now: Millis): number {
     const log = partition.log!
     const slice = sliceLocation(partition.location!, from, length)
     if (slice !== partition.location || !this.#ahead.take(slice, target, at)) {
+      if (log.readLastWrite(slice, target, at, now)) return length
       const read = log.io.withoutWaiting(() => log.readInto(slice, target, at))
       if (read !== length) throw shortRead(read, length)
     }
@@ -464,7 +466,7 @@ export class FetchHandler {
   }
 
   /** Copies the records into the response. Returns false if it must be laid out again, with fewer records. */
-  #fill(operation: FetchOperation, response: FetchResponseWriter): boolean {
+  #fill(operation: FetchOperation, response: FetchResponseWriter, now: Millis): boolean {
     const mustCheck = isConsumer(operation.parameters.replicaId)
     let isComplete = true
     for (const piece of response.pieces) {
@@ -473,7 +475,7 @@ export class FetchHandler {
         if (asked.checked !== null) asked.checked.copy(target, at, from, from + length)
         else if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
         else if (asked.remote !== null) asked.remote.copy(target, at, from, length)
-        else if (asked.bytes > 0 && this.#readPiece(piece, mustCheck) < length) {
+        else if (asked.bytes > 0 && this.#readPiece(piece, mustCheck, now) < length) {
           asked.mayBeCut = true
           isComplete = false
         }

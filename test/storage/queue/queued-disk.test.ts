@@ -83,7 +83,7 @@ class Twins {
     const choice = random.below(14)
     if (choice < 6) {
       plain.open(path, { create: true }).append([bytes])
-      if (choice < 3) this.#handle(path).reserveInline?.()
+      if (choice < 3) this.#handle(path).reserveInline?.(true)
       this.#handle(path).appendFrom(bytes, 0, bytes.length)
       bytes.fill(0)
     } else if (choice < 8 && plain.exists(path)) {

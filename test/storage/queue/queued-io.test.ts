@@ -26,7 +26,7 @@ function readNow(io: DirectoryIo, file: File): string {
 
 test('a queued append can be read at once, and is written only when its thread has run', async () => {
   const { io, threads, a, stored } = await stalled()
-  assert.equal(a.reserveInline!(), false)
+  assert.equal(a.reserveInline!(true), false)
   a.append([bytes('one')])
   assert.deepEqual([readNow(io, a), stored('a'), io.isWritten('/data/a')], ['one', '', false])
   assert.equal(io.isWritten('/data/b'), true)
@@ -43,17 +43,17 @@ test('appends that wait for the same file share one system call', async () => {
 
 test('the adaptive mode appends inline only while the directory is fast and the folder has nothing queued', async () => {
   const { io, threads, a, stored } = await stalled('adaptive')
-  assert.equal(a.reserveInline!(), true)
+  assert.equal(a.reserveInline!(true), true)
   // The reservation holds, because a response may already say that the record is written.
   io.device = 'doubtful'
   a.append([bytes('1')])
   assert.equal(stored('a'), '1')
-  assert.equal(a.reserveInline!(), false)
+  assert.equal(a.reserveInline!(true), false)
   a.append([bytes('2')])
   io.device = 'fast'
-  assert.equal(a.reserveInline!(), false)
+  assert.equal(a.reserveInline!(true), false)
   await threads.release()
-  assert.deepEqual([stored('a'), a.reserveInline!()], ['12', true])
+  assert.deepEqual([stored('a'), a.reserveInline!(true)], ['12', true])
 })
 
 test('under steady load, a directory that is fast again returns to inline appends', async () => {
@@ -63,11 +63,11 @@ test('under steady load, a directory that is fast again returns to inline append
   await threads.step(() => {
     // The next append arrives while the first one is on its thread.
     io.device = 'fast'
-    assert.equal(a.reserveInline!(), false)
+    assert.equal(a.reserveInline!(true), false)
     a.append([bytes('2')])
     return 0
   })
-  assert.deepEqual([stored('a'), threads.waiting.length, a.reserveInline!()], ['12', 0, true])
+  assert.deepEqual([stored('a'), threads.waiting.length, a.reserveInline!(true)], ['12', 0, true])
 })
 
 test('appends are queued while the metadata log or a checkpoint is being synced', async () => {
@@ -77,11 +77,11 @@ test('appends are queued while the metadata log or a checkpoint is being synced'
     const endSyncs = disk.holdSyncs()
     const synced = sync()
     await threads.step()
-    assert.equal(a.reserveInline!(), false)
+    assert.equal(a.reserveInline!(true), false)
     endSyncs()
     await synced
     await threads.step()
-    assert.equal(a.reserveInline!(), true)
+    assert.equal(a.reserveInline!(true), true)
   }
 })
 
@@ -91,16 +91,16 @@ test('on a busy device, a sync of the metadata log queues no appends', async () 
   void metadata.sync()
   await threads.step()
   io.device = 'busy'
-  assert.equal(a.reserveInline!(), true)
+  assert.equal(a.reserveInline!(true), true)
 })
 
 test('appends are queued from the time at which a probe is overdue', async () => {
   const { io, time, a } = await stalled('adaptive')
   io.doubtfulFrom = time.now + 25
   time.now += 24
-  assert.equal(a.reserveInline!(), true)
+  assert.equal(a.reserveInline!(true), true)
   time.now += 1
-  assert.equal(a.reserveInline!(), false)
+  assert.equal(a.reserveInline!(true), false)
 })
 
 test('an inline append that takes long marks the directory as slow', async () => {
@@ -110,7 +110,7 @@ test('an inline append that takes long marks the directory as slow', async () =>
     time.now += 60
     writeNode.apply(disk, parts)
   }
-  a.reserveInline!()
+  a.reserveInline!(true)
   a.append([bytes('1')])
   assert.equal(io.device, 'doubtful')
 })
