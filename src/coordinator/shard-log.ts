@@ -22,6 +22,8 @@ export interface ShardLog extends ShardLimits {
   readonly directory?: string
   /** True while too many writes wait for the disk. The shard then refuses commands. */
   readonly isFull?: boolean
+  /** True while commits wait for a slow sync of this node. Responses then do not time out: a retry would wait too. */
+  readonly awaitsOwnDisk?: boolean
   /** Loads what the log needs before it can append, such as producer state. Null if that is loaded already. */
   prepare?(): Promise<void> | null
   /**

@@ -31,6 +31,8 @@ export interface ShardKind<Command, Response, Rec extends ShardRecord> {
   readonly commitTimeoutMs: Millis
   /** While this returns true, responses wait beyond that time. */
   readonly postponesTimeouts?: (() => boolean) | undefined
+  /** Tells the records that no heartbeat reads, such as committed offsets. A heartbeat need not wait for them. */
+  readonly heartbeats?: { readonly isOne: (command: Command) => boolean; readonly ignore: (record: Rec) => boolean }
   /** How much is read at a time while loading (`offsets.load.buffer.size`). */
   readonly loadBytesMax: number
   /** The compression of new batches (`offsets.topic.compression.codec`). */
@@ -108,6 +110,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   /** The offset of the next record. */
   #nextOffset = 0
   #committedOffset = 0
+  /** The offset after the last record that a heartbeat may read. */
+  #heartbeatEnd = 0
   #held: HeldResponse<Response>[] = []
   #heldTimer: Timer | null = null
   /** When an append first failed with NOT_ENOUGH_REPLICAS; null if one has succeeded since. */
@@ -248,6 +252,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   #activate(machine: ShardMachine<Command, Response, Rec>): void {
     this.#state = 'active'
     this.#nextOffset = this.#log.endOffset
+    this.#heartbeatEnd = this.#nextOffset
     this.#committedOffset = this.#log.startOffset
     const { clock } = this.#ports
     this.#mailbox = new Mailbox(clock, this.#kind.ticketsMax + AFTER_LOAD_MAX, requests => this.#turn(requests))
@@ -311,7 +316,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
           continue
         }
         const { ticket, command } = request
-        this.#apply(machine.step({ type: 'command', ticket, command, wallTimeMs }, clock.now()), ticket)
+        const effects = machine.step({ type: 'command', ticket, command, wallTimeMs }, clock.now())
+        this.#apply(effects, ticket, this.#kind.heartbeats?.isOne(command))
       }
       const now = clock.now()
       if (machine.deadline <= now) this.#apply(machine.step({ type: 'tick', wallTimeMs }, now))
@@ -346,7 +352,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
   }
 
   /** Performs the effects that the state machine returned. `command` identifies the command that caused them. */
-  #apply(effects: readonly ShardEffect<Response, Rec>[], command: Ticket | null = null): void {
+  #apply(effects: readonly ShardEffect<Response, Rec>[], command: Ticket | null = null, isHeartbeat = false): void {
     for (const effect of effects) {
       switch (effect.type) {
         case 'append':
@@ -354,7 +360,11 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
           else if (!this.#appendInTransaction(effect.records, effect.producer, command!)) return
           break
         case 'response':
-          this.#respond(effect.ticket, waiter => waiter.resolve(effect.response))
+          this.#respond(
+            effect.ticket,
+            waiter => waiter.resolve(effect.response),
+            isHeartbeat && effect.ticket === command,
+          )
           break
         case 'refuse':
           this.#respond(effect.ticket, waiter => waiter.reject(new ApiError(effect.error)))
@@ -398,6 +408,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
       this.#batchBytes = this.#bytesWith([record])
       this.#batch.push(record)
       const offset = this.#nextOffset++
+      if (this.#kind.heartbeats?.ignore(record) !== true) this.#heartbeatEnd = this.#nextOffset
       if (!isReplayed) this.#machine!.replay(record, { offset, producerId: -1 })
     }
     // Write an oversized batch anyway: the machine has applied the records, and they must be stored atomically.
@@ -503,8 +514,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
    * Sends a response once all records appended so far are committed. So clients never see state that a failover could
    * undo, such as a consumer offset that later moves back.
    */
-  #respond(ticket: Ticket, respond: (waiter: Waiter<Response>) => void): void {
-    if (this.#nextOffset <= this.#committedOffset) {
+  #respond(ticket: Ticket, respond: (waiter: Waiter<Response>) => void, isHeartbeat = false): void {
+    if ((isHeartbeat ? this.#heartbeatEnd : this.#nextOffset) <= this.#committedOffset) {
       this.#deliver(ticket, respond)
       return
     }
@@ -540,7 +551,8 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
     if (first === undefined) return
     this.#heldTimer = this.#ports.clock.at(Math.max(first.deadline, notBefore), () => {
       const now = this.#ports.clock.now()
-      if (this.#kind.postponesTimeouts?.() === true) return this.#watchHeld(now + TICK_MS)
+      if (this.#log.awaitsOwnDisk === true || this.#kind.postponesTimeouts?.() === true)
+        return this.#watchHeld(now + TICK_MS)
       const late = this.#held.findIndex(held => held.deadline > now)
       for (const { ticket } of this.#held.splice(0, late === -1 ? this.#held.length : late)) {
         this.#deliver(ticket, waiter => waiter.reject(new ApiError(ErrorCode.REQUEST_TIMED_OUT)))

@@ -48,7 +48,9 @@ export const streamsGroupHeartbeat = handler(
     if (error !== null) return bareResponse(error.code, clientMessageOf(error))
     const { clientId, clientAddress, apiVersion, connectionId } = context
     const client = { clientId: clientId ?? '', clientHost: formatClientHost(clientAddress), apiVersion, connectionId }
-    const { response, missingTopics } = await groups.run(groupId, turn => heartbeat(turn, request, client), failed)
+    const { response, missingTopics } = await groups.run(groupId, turn => heartbeat(turn, request, client), failed, {
+      isHeartbeat: true,
+    })
     if (response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE) {
       void groups.run(groupId, turn => onResponseLost(turn, groupId, request.memberId), failed)
     }

@@ -34,8 +34,8 @@ const SLICE_MS: Millis = 5
  * The longest time that the response waits for a stuck partition. A coordinator sends one request at a time, so that
  * partition would delay all its transactions. After the timeout it sends the marker again, which is harmless.
  *
- * A partition that has committed other records meanwhile is only slow, and gets more time. Each resent marker would be
- * just as late, so the transaction would never end.
+ * A partition that has committed other records meanwhile, or that waits for its own sync, is only slow and gets more
+ * time. Each resent marker would be just as late, so the transaction would never end.
  */
 const STUCK_MS_MAX: Millis = 2000
 /** The response waits at most this fraction of `request.timeout.ms`, after which the coordinator would disconnect. */
@@ -76,9 +76,10 @@ class MarkerAppend implements OffsetWaiter {
     this.#onOver = onOver
   }
 
-  /** Whether the partition has committed any record since `begin`. */
-  get hasSeenProgress(): boolean {
-    return this.#partition !== null && this.#partition.highWatermark > this.#highWatermarkAtStart
+  /** Whether the partition has committed any record since `begin`, or only waits for its own sync. */
+  get isOnlySlow(): boolean {
+    if (this.#partition === null) return false
+    return this.#partition.highWatermark > this.#highWatermarkAtStart || this.#partition.durability.awaitsOwnDisk
   }
 
   begin(partition: Partition): void {
@@ -202,9 +203,9 @@ class MarkerAppends implements Parkable {
   onDeadline(): void {
     const isLast = this.deadline === this.#lastDeadline
     for (const appends of this.#appends.values()) {
-      for (const append of appends) if (isLast || !append.hasSeenProgress) append.end(ErrorCode.REQUEST_TIMED_OUT)
+      for (const append of appends) if (isLast || !append.isOnlySlow) append.end(ErrorCode.REQUEST_TIMED_OUT)
     }
-    this.deadline = this.#lastDeadline
+    this.deadline = Math.min(this.deadline + STUCK_MS_MAX, this.#lastDeadline)
     if (this.#missing > 0) this.#services.replicas.parking.park(this)
   }
 

@@ -34,7 +34,6 @@ export interface HealthHooks extends LeaderHooks {
   /** Whether the controller may have given the partition another leader, although the metadata does not show it. */
   mayBeReplaced(partition: Partition): boolean
   onFollowerServed(followerId: number, bytes: number): void
-  isStalled(directory: LogDirectory): boolean
   /** Waits for a step of the shutdown. Resolves with false if it gives up, because the directory stays stalled. */
   unlessStalled(directory: LogDirectory, step: Promise<unknown>): Promise<boolean>
 }

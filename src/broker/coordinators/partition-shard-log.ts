@@ -24,6 +24,9 @@ export function createShardLog(partition: Partition, wallTime: () => number): Sh
     get isFull() {
       return excessBytes >= EXCESS_BYTES_MAX && isBehind()
     },
+    get awaitsOwnDisk() {
+      return partition.durability.awaitsOwnDisk
+    },
     prepare: () => partition.log.prepare(),
     get expiryLagMs() {
       return partition.expiryLagMs

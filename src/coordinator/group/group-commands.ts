@@ -230,7 +230,7 @@ export interface TopicsDeletedCommand {
 export type GroupOperation<Result> = (turn: GroupTurn) => Result
 
 export type GroupCommand =
-  | { readonly type: 'run'; readonly operation: GroupOperation<unknown> }
+  | { readonly type: 'run'; readonly operation: GroupOperation<unknown>; readonly isHeartbeat?: boolean }
   | JoinCommand
   | SyncCommand
   | HeartbeatCommand

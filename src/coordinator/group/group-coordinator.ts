@@ -78,6 +78,12 @@ export interface GroupCoordinatorOptions {
   readonly logger: Logger
 }
 
+const HEARTBEATS = {
+  isOne: (command: GroupCommand) =>
+    command.type === 'heartbeat' || (command.type === 'run' && command.isHeartbeat === true),
+  ignore: ({ content }: GroupRecord) => content.type === 'offset',
+}
+
 /**
  * Coordinates the groups in the `__consumer_offsets` partitions that this broker leads. The methods report request and
  * log errors as error codes instead of rejecting. They copy byte fields synchronously, so callers may reuse buffers.
@@ -103,7 +109,7 @@ export class GroupCoordinator {
     const createMachine = (_partition: number, limits: ShardLimits) =>
       new GroupMachine(config, limits, budget.open(), this.cluster, onRebalance)
     const kind = { ...options, topic: OFFSETS_TOPIC, createMachine, decode: decodeGroupRecord, baseSequence: 0 }
-    this.#runtime = new ShardRuntime(kind, clock, logger)
+    this.#runtime = new ShardRuntime({ ...kind, heartbeats: HEARTBEATS }, clock, logger)
     this.connections = this.#watchConnections(config)
     this.starting = config.isFastRebalanceEnabled === true ? new StartingMembers(clock, this.#groupOf) : null
   }
@@ -137,8 +143,9 @@ export class GroupCoordinator {
     groupId: string,
     operation: GroupOperation<Result>,
     failed: Failed<Failure>,
+    { isHeartbeat = false } = {},
   ): Promise<Result | Failure> {
-    return this.#runtime.submit(this.partitionOf(groupId), { type: 'run', operation }).then(
+    return this.#runtime.submit(this.partitionOf(groupId), { type: 'run', operation, isHeartbeat }).then(
       response => {
         const outcome = response as GroupResponses['run']
         return 'result' in outcome

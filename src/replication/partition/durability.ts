@@ -64,6 +64,12 @@ export class Durability {
     return this.synced.covers(endOffset) && this.written.covers(endOffset)
   }
 
+  /** Whether the next record to commit waits for this node's disk, which is slow but has not stalled. */
+  get awaitsOwnDisk(): boolean {
+    const { highWatermark, directory } = this.#partition
+    return !this.isStored(highWatermark + 1) && !this.#host.hooks.health.isStalled(directory)
+  }
+
   /** Returns the offset up to which no record waits for a write or sync. Records before `lowest` count as stored. */
   storedEnd(lowest: number): number {
     return this.written.limit(this.synced.limit(this.#partition.log.logEndOffset, lowest), lowest)

@@ -34,6 +34,7 @@ export interface LeaderHooks {
   /** Called when a replica becomes leader. An earlier leader may have accepted the records before `inheritedEnd`. */
   newSuccession(inheritedEnd: number): SuccessionHooks
   onAppended(partition: Partition): void
+  isStalled(directory: LogDirectory): boolean
 }
 
 /** What a partition needs from the broker. */

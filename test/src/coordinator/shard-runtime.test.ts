@@ -169,6 +169,34 @@ test('commands of one turn are appended as one batch, in order, and replayed at 
   assert.deepEqual(machines[0]!.origins, origins, 'records know their offsets before they are written')
 })
 
+test('a heartbeat waits only for the records that it may read', async () => {
+  const heartbeats = {
+    isOne: (command: Command) => 'get' in command,
+    ignore: ({ key }: ShardRecord) => key[0] === 0x6f,
+  }
+  const { clock, runtime, log } = leading(new MemoryLog(false), { heartbeats })
+  const commit = watch(runtime.submit(0, { put: ['offset'] }))
+  const early = watch(runtime.submit(0, { get: true }))
+  watch(runtime.submit(0, { put: ['member'] }))
+  const late = watch(runtime.submit(0, { get: true }))
+  await clock.settle()
+  assert.deepEqual([commit.outcome, early.outcome, late.outcome], ['waiting', 'offset', 'waiting'])
+  log.commit()
+  await clock.settle()
+  assert.equal(late.outcome, 'offset member')
+})
+
+test('a response does not time out while the log waits for its own slow disk', async () => {
+  const log = Object.assign(new MemoryLog(false), { awaitsOwnDisk: true })
+  const { clock, runtime } = leading(log)
+  const put = watch(runtime.submit(0, { put: ['a'] }))
+  await clock.advance(20_000)
+  assert.equal(put.outcome, 'waiting')
+  log.awaitsOwnDisk = false
+  await clock.advance(2000)
+  assert.equal(put.outcome, 'REQUEST_TIMED_OUT')
+})
+
 test('responses wait until the records before them are committed, also those of reads', async () => {
   const { clock, runtime, log } = leading(new MemoryLog(false))
   const before = watch(runtime.submit(0, { get: true }))

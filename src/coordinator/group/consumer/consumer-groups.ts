@@ -49,7 +49,9 @@ export class ConsumerGroups {
       clientHost: formatClientHost(context.clientAddress),
       regexProblem: subscribedTopicRegex ? await this.#regexes.problemOf(subscribedTopicRegex) : null,
     }
-    const result = await groups.run(groupId, turn => consumerHeartbeat(turn, heartbeat), heartbeatError)
+    const result = await groups.run(groupId, turn => consumerHeartbeat(turn, heartbeat), heartbeatError, {
+      isHeartbeat: true,
+    })
     if (result.memberEpoch > 0) groups.connections?.onHeartbeat(groupId, result.memberId!, context)
     if (result.staleRegexes !== null) {
       this.#regexes.refresh(groupId, result.staleRegexes, name => permissions.allowsQuietly('DESCRIBE', 'TOPIC', name))

@@ -70,6 +70,7 @@ export class ShareGroups {
       groupId,
       turn => shareHeartbeat(turn, request, client),
       failedHeartbeat,
+      { isHeartbeat: true },
     )
     // Skip the initialization while another change is in progress. A later heartbeat will start it.
     if (needsState && !this.#changes.has(groupId)) void this.#inOrder(groupId, () => this.#initializeMarked(groupId))
