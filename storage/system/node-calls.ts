@@ -159,7 +159,7 @@ function laneOf({ name, parameters: [file] }: Pick<FileCall, 'name' | 'parameter
 }
 
 /** Whether the container is too small for two workers per lane. Each takes about 10 MiB. */
-function isMemorySmall(): boolean {
+export function isMemorySmall(): boolean {
   return (process.constrainedMemory() || Infinity) < 512 * 1024 * 1024
 }
 

@@ -1,7 +1,7 @@
 import { release } from 'node:os'
 import { type DiskThreads, isMissing } from '../disk.js'
 import { parentOf } from '../durable-directory.js'
-import { offLoop, offLoopFor } from './node-calls.js'
+import { isMemorySmall, offLoop, offLoopFor } from './node-calls.js'
 import { flagsOf } from './node-descriptors.js'
 import { type FileTable, NodeFile } from './node-file.js'
 import { ignoreFixedTime, secondsOf } from './node-files.js'
@@ -38,8 +38,8 @@ export function nodeThreads(table: FileTable, locks: ReadonlyMap<string, LockedD
     isRemote,
     probe: path => locks.get(parentOf(path))?.probe.run(path) ?? probeOnce(path),
     fileSystemSync: path => findFileSystemSync(path, () => locks.get(path)?.descriptor),
-    // The threads of Deno do not share descriptors.
-    groupWriter: () => (process.versions.deno === undefined ? new NodeGroupWriter() : null),
+    // The threads of Deno do not share descriptors. A small container cannot spare the writers' memory.
+    groupWriter: () => (process.versions.deno === undefined && !isMemorySmall() ? new NodeGroupWriter() : null),
   }
 }
 
