@@ -267,7 +267,9 @@ export class DamageChecker {
     if (file !== undefined && content !== null && this.#isMendable(node, file, content)) {
       // The log's epoch history tells the right leader epoch, so that takes no guess.
       const isEpoch = hit.some(found => epochIn(content, found) !== found.leaderEpoch)
-      this.guesses.flipped(node, path, isEpoch ? null : before)
+      // A compaction that has already copied the file will replace it with intact bytes.
+      const isCopied = ['.cleaned', '.swap'].some(suffix => disk.exists(path + suffix))
+      this.guesses.flipped(node, path, isEpoch || isCopied ? null : before)
     }
     // Flush the file first, as the operating system may do at any time. Then a power failure cannot undo the damage,
     // and the simulator need not model that case.
