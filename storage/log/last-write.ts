@@ -13,10 +13,13 @@ const SERVED_MS = 50
 export class LastWrite {
   readonly #bytes = Buffer.allocUnsafeSlow(WRITE_BYTES_MAX)
   #kept: { segment: Segment; truncations: number; position: number; length: number; readAt: number } | null = null
+  /** Whether a reader has come since the last copy. Without readers, a write costs no copy. */
+  #isWanted = true
 
   /** Notes that `segment` now ends with `source[start, end)`. */
   note(segment: Segment, source: Buffer, start: number, end: number): void {
-    if (end - start > WRITE_BYTES_MAX) return
+    if (!this.#isWanted || end - start > WRITE_BYTES_MAX) return
+    this.#isWanted = false
     const length = source.copy(this.#bytes, 0, start, end)
     this.#kept = {
       segment,
@@ -30,6 +33,7 @@ export class LastWrite {
   /** Copies the located bytes if they are kept, and returns whether it did. `now` is monotonic time. */
   readInto({ segment, position, length }: ReadLocation, target: Buffer, at: number, now: number): boolean {
     const kept = this.#kept
+    this.#isWanted = true
     if (kept?.segment !== segment || kept.truncations !== segment.truncations) return false
     const start = position - kept.position
     if (start < 0 || start + length > kept.length) return false

@@ -16,8 +16,8 @@ export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'synced'
  * large, fresh records go from the file to the socket.
  *
  * Only the mode `synced` syncs. There, the kernel copies a batch once more, into the journal, and 100 partitions share
- * one hand-over. A batch of up to 8 KiB gets there by two copies in memory, and a larger one by a read of its segment.
- * A large batch skips the journal.
+ * one hand-over. Each batch is copied into the write queue, so that the event loop need not write it. From there it is
+ * copied into the frame, and checksummed once more. A large batch skips the journal.
  *
  * A replicated record needs 15 system calls: a read and a write for each of 6 sockets, and 3 appends.
  *
@@ -39,8 +39,8 @@ export const budgets: readonly Budget[] = [
   ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,       4400,       2900],
   ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,       4400,       2900],
   ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,       4400,       2900],
-  ['produce 16 KiB',                     'synced',     10,        1.8,         72,         45],
-  ['produce 1 MiB',                      'synced',     35,         13,       2100,       1900],
+  ['produce 16 KiB',                     'synced',     10,        1.8,         80,         70],
+  ['produce 1 MiB',                      'synced',     35,         13,       2100,       2500],
   ['produce 100 x 2 KiB',                'synced',    150,         10,        660,       1000],
   ['replicate and tail fetch 300 bytes', 'cluster',  17.8,        0.7,          5,         10],
   ['one idle second',                    'cluster',   150,         24,         15,        100],

@@ -16,17 +16,21 @@ function isInMemory(log: PartitionLog, offset = log.logEndOffset - 1, now = 0): 
   return true
 }
 
-/** Returns a log with two writes, for the offsets 0 and 1. */
+/** Returns a log whose reader has read offset 0, and which has then got offset 1. */
 function followedLog(bytes = 200): PartitionLog {
   const { log } = watched({ segmentBytes: 1 << 20 })
   append(log, batchOfSize(200))
+  isInMemory(log)
   append(log, batchOfSize(bytes))
   return log
 }
 
-test('only the last write is kept', () => {
+test('a write is kept only if somebody has read since the last one', () => {
   const log = followedLog()
   assert.deepEqual([isInMemory(log), isInMemory(log, 0)], [true, false])
+  append(log, batchOfSize(200))
+  append(log, batchOfSize(200))
+  assert.equal(isInMemory(log), false)
 })
 
 test('a write of more than 8 KiB is not kept', () => {
@@ -64,6 +68,7 @@ for (const [change, apply] of [
 test('the write of another log displaces a kept write', () => {
   const { directory, log } = watched({})
   append(log, batchOfSize(200))
+  assert.equal(isInMemory(log), true)
   const other = { topic: 'other', partition: 0, topicId: log.topicId!, config: log.config, nowMs: 0 }
   append(directory.create(other), batchOfSize(200))
   assert.equal(isInMemory(log), false)
