@@ -40,7 +40,7 @@ export const OPERATOR_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'guard: claims to have synced everything, whatever flush.messages says',
-    seed: 6,
+    seed: 78,
     file: 'src/broker/broker-role.js',
     find: '.flushMessages === 1',
     put: '.flushMessages >= 1',
