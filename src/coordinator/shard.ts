@@ -31,7 +31,7 @@ export interface ShardKind<Command, Response, Rec extends ShardRecord> {
   readonly commitTimeoutMs: Millis
   /** While this returns true, responses wait beyond that time. */
   readonly postponesTimeouts?: (() => boolean) | undefined
-  /** Tells the records that no heartbeat reads, such as committed offsets. A heartbeat need not wait for them. */
+  /** A heartbeat need not wait for records that it never reads, such as committed offsets. `ignore` selects those. */
   readonly heartbeats?: { readonly isOne: (command: Command) => boolean; readonly ignore: (record: Rec) => boolean }
   /** How much is read at a time while loading (`offsets.load.buffer.size`). */
   readonly loadBytesMax: number
@@ -512,7 +512,7 @@ export class Shard<Command, Response, Rec extends ShardRecord> {
 
   /**
    * Sends a response once all records appended so far are committed. So clients never see state that a failover could
-   * undo, such as a consumer offset that later moves back.
+   * undo, such as a consumer offset that later moves back. A heartbeat waits only for the records that it may read.
    */
   #respond(ticket: Ticket, respond: (waiter: Waiter<Response>) => void, isHeartbeat = false): void {
     if ((isHeartbeat ? this.#heartbeatEnd : this.#nextOffset) <= this.#committedOffset) {

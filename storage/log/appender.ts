@@ -27,12 +27,12 @@ const NO_BYTES = Buffer.alloc(0)
 /** The Appender's leader epoch before any append. It cannot be -1, because legacy batches have that epoch. */
 const NO_EPOCH = -2
 
-/** On the event loop, through the directory's write queue, or through that queue after the journal has them. */
+/** How batches reach their file: on the event loop, through the write queue, or held there behind the journal. */
 type Route = 'inline' | 'queued' | 'behind'
 
 /**
  * Appends batches in two steps. Staging assigns offsets and updates leader epochs, indexes and producer state. Writing
- * appends all staged batches to the file with one system call and advances the log end offset. If the write fails,
+ * appends all staged batches to the file or its write queue, and advances the log end offset. If the write fails,
  * staging is undone.
  */
 export class Appender {
@@ -64,7 +64,7 @@ export class Appender {
   #epochsBefore: EpochEntry[] | null = null
   #epoch = NO_EPOCH
   #isReady = false
-  /** How the staged batches will reach their file. */
+  /** The route of the staged batches. */
   #route: Route = 'inline'
 
   constructor(state: LogState, syncer: Syncer) {

@@ -31,7 +31,7 @@ interface Piece {
 const PIECES_MAX = 512
 /** The minimum size of an append that uses a pooled buffer. A smaller append would waste most of the buffer. */
 const BORROWED_BYTES_MIN = 12 * 1024
-/** The same for a held append. Its buffer may outlive many young objects, so the collector would free it late. */
+/** The same for a held append. The limit is lower, because the garbage collector frees long-lived buffers late. */
 const HELD_BORROWED_BYTES_MIN = 2048
 /** A larger append gets a thread of its own, because a group would copy it again. */
 const GROUPED_BYTES_MAX = 64 * 1024
