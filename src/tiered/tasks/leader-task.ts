@@ -250,7 +250,7 @@ export class LeaderTask {
     await metadata.write([buildStateUpdate(context, segment, SegmentState.COPY_FINISHED)])
     count(segment.of.topic, 'copyBytes', segment.size)
     const fields = { partition: this.#partition.name, baseOffset, bytes: segment.size }
-    if (copy.isDamaged) logger.error(fields, 'uploaded a damaged segment, because its local retention is over')
+    if (copy.isDamaged) logger.error(fields, 'uploaded a damaged segment, because the later ones would fill the disk')
     else logger.debug(fields, 'copied a segment')
 
     await this.#withLog(() => {

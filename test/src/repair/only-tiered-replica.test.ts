@@ -22,6 +22,11 @@ async function restartWith(node: TieredNode, change: (path: string) => void, opt
   await node.start(options)
 }
 
+/** Lets the node's disk report that a fifth of it is free. */
+function fillDisk(t: TestContext, node: TieredNode): void {
+  t.mock.method(node.partition.log.io.disk, 'space', () => ({ totalBytes: 5e11, usableBytes: 1e11 }))
+}
+
 /** Returns a node that has three segments on its disk and in the store. */
 async function withUploads(t: TestContext): Promise<TieredNode> {
   const node = await TieredNode.start(t, {}, KEEPS_LOCAL)
@@ -87,12 +92,13 @@ test('local retention sets a damaged segment aside, and goes on, if the store ha
   assert.deepEqual(kept, [[1, 2]])
 })
 
-test('a flipped bit that waits for an operator holds uploads back only until local retention is due', async t => {
+test('a flipped bit that waits for an operator holds uploads back only until the disk gets full', async t => {
   const node = await TieredNode.start(t, {}, { ...KEEPS_LOCAL, ...PAUSED })
   await node.fill(3)
   await restartWith(node, path => writeFileSync(path, readFileSync(path).fill(1, 200, 201)), {
     'log.repair.enable': false,
   })
+  fillDisk(t, node)
   await node.alter({ 'remote.log.copy.disable': false, 'local.retention.bytes': 0 })
   await node.moved()
   assert.match(node.messages('error'), /uploaded a damaged segment/)
@@ -118,8 +124,9 @@ async function withHopelessSegment(t: TestContext): Promise<TieredNode> {
 }
 
 for (const limit of ['local.retention.bytes', 'local.retention.ms']) {
-  test(`a segment that nothing can repair holds uploads back only until ${limit} is exceeded`, async t => {
+  test(`a segment that nothing can repair is uploaded from a full disk once ${limit} is exceeded`, async t => {
     const node = await withHopelessSegment(t)
+    fillDisk(t, node)
     await node.alter({ [limit]: 0 })
     await waitFor('the segment leaves the local log', () => node.partition.log.localStartOffset > 1)
     await waitFor('all is uploaded', () => node.storedOffsets.length === 3)
@@ -140,6 +147,7 @@ for (const [name, from, to] of [
     const [stem, at] = [`${log.directoryPath}/${offsetName(0)}`, (2 * log.size) / 5]
     writeFileSync(`${stem}.log`, readFileSync(`${stem}.log`).fill(7, at + from, at + to))
     for (const suffix of ['.index', '.timeindex']) rmSync(stem + suffix)
+    fillDisk(t, node)
     await node.alter({ 'remote.log.copy.disable': false, 'local.retention.bytes': 0 })
     await node.moved()
 

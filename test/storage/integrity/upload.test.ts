@@ -9,9 +9,16 @@ import { BATCH_BYTES, batchAt, corrupt, examineAll, filled, flip } from './suppo
 
 const NEWEST_MS = startMs + 3
 
+/** Returns a tiered log on a disk of which this share is used. */
+async function onDisk(config: Parameters<typeof tiered>[0], usedShare = 0.8) {
+  const made = await filled({ config: tiered(config) })
+  made.disk.space = () => ({ totalBytes: 1000, usableBytes: 1000 * (1 - usedShare) })
+  return made
+}
+
 /** Returns a log whose first segment is known to be damaged. Twelve batches follow that segment. */
-async function damaged(localRetentionMs: number, localRetentionBytes: number) {
-  const { log, disk } = await filled({ config: tiered({ localRetentionMs, localRetentionBytes }) })
+async function damaged(localRetentionMs: number, localRetentionBytes: number, usedShare?: number) {
+  const { log, disk } = await onDisk({ localRetentionMs, localRetentionBytes }, usedShare)
   flip(disk, fileOf(0, '.log'), BATCH_BYTES - 2, 3)
   await examineAll(log)
   return log
@@ -32,8 +39,12 @@ test('a segment beyond repair is uploaded once the later ones fill the local ret
   assert.equal((await prepareUpload(await damaged(-1, 12 * BATCH_BYTES), 0, NEWEST_MS)).isDamaged, true)
 })
 
+test('a segment beyond repair waits for an operator while the disk has room', async () => {
+  await assert.rejects(prepareUpload(await damaged(0, 0, 0.7), 0, NEWEST_MS + 1), corrupt)
+})
+
 test('a segment that went bad while it was active gets a snapshot and a timestamp for its upload', async () => {
-  const { log, disk } = await filled({ config: tiered({ localRetentionBytes: 0 }) })
+  const { log, disk } = await onDisk({ localRetentionBytes: 0 })
   flip(disk, fileOf(12, '.log'), BATCH_BYTES - 2, 3)
   await examineAll(log)
   log.roll(startMs)
