@@ -359,8 +359,8 @@ class Phases {
     const deadline = clock.now() + LIVENESS_MS
     for (const partition of history.partitions.values()) {
       for (;;) {
-        const { topic, deletedEnd } = partition
-        const found = await readAll(this.#director, topic, partition.partition, deletedEnd === 0)
+        const { topic, startMax } = partition
+        const found = await readAll(this.#director, topic, partition.partition, startMax === 0)
         if (found !== null) {
           partition.checkAll(found.values, found.start)
           break

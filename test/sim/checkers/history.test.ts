@@ -59,6 +59,17 @@ test('after a disaster only the end of the log may be lost', () => {
   assert.throws(() => history.checkAll(new Map([...whole].slice(0, 1)), 0), /should have w-1 at offset 1/)
 })
 
+test('only a log that has lost all its records may start later, and not after a record that was read since', () => {
+  const history = partition()
+  for (const [offset, value] of whole) history.seen(offset, value)
+  history.excuseLoss(1, 5)
+  assert.throws(() => history.checkAll(new Map(), 3), /starts at offset 3/)
+  history.excuseLoss(0, 6)
+  history.checkAll(new Map(), 3)
+  history.seen(1, 'w-1')
+  assert.throws(() => history.checkAll(new Map(), 3), /starts at offset 3/)
+})
+
 test('an acknowledgement from before a disaster is ignored', () => {
   const history = partition()
   history.excuseLoss(0, 5)

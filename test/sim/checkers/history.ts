@@ -59,6 +59,8 @@ export class PartitionHistory {
   requestedEnd = 0
   /** The epoch of the leader elected by the last disaster. */
   #soundEpoch = -1
+  /** The lowest offset from which a disaster has taken records. */
+  #lostFrom = Infinity
 
   constructor(topic: string, partition: number) {
     this.topic = topic
@@ -77,6 +79,16 @@ export class PartitionHistory {
   get firmEnd(): number {
     for (let end = this.#entries.length; end > 0; end--) if (this.#entries[end - 1]?.isFirm === true) return end
     return 0
+  }
+
+  /**
+   * The highest offset at which the log may start. If a disaster has left no record, the log may continue at its old
+   * end, so that no offset is used twice. It must still have every record that was confirmed since.
+   */
+  get startMax(): number {
+    if (this.#lostFrom > this.deletedEnd) return this.deletedEnd
+    const first = this.#entries.findIndex((entry, offset) => offset >= this.deletedEnd && entry?.isFirm === true)
+    return first === -1 ? Infinity : first
   }
 
   valueAt(offset: number): string | undefined {
@@ -132,6 +144,7 @@ export class PartitionHistory {
   excuseLoss(offset: number, leaderEpoch: number): void {
     this.disasters++
     this.#soundEpoch = leaderEpoch
+    this.#lostFrom = Math.min(this.#lostFrom, offset)
     this.visibleEnd = Math.min(this.visibleEnd, offset)
     this.#somewhere.clear()
     for (let at = offset; at < this.#entries.length; at++) {
@@ -142,7 +155,7 @@ export class PartitionHistory {
 
   /** Checks the whole partition at the end of a run. */
   checkAll(values: ReadonlyMap<number, string>, logStartOffset: number): void {
-    if (logStartOffset > this.deletedEnd) {
+    if (logStartOffset > this.startMax) {
       const text = `${this.name} starts at offset ${logStartOffset}, but only records below ${this.deletedEnd} were deleted`
       throw new Violation(`acknowledged records are kept: ${text}`)
     }

@@ -213,7 +213,7 @@ export class SimReader {
       coverage.count('follower behind the consumer')
       return false
     }
-    if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && position < this.#history.deletedEnd) {
+    if (data.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE && position < this.#history.startMax) {
       const start = await listed(this.#client, this.#topic, this.partition, leader, EARLIEST)
       if (start !== null && disasters === this.#history.disasters) this.position = Math.max(position, start)
       return start !== null && start > position
