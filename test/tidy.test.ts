@@ -438,7 +438,7 @@ const BLOCKING_SYNCS: Readonly<Record<string, number>> = {
   'storage/directory/clean-shutdown.ts': 2,
   'storage/directory/finish-replay.ts': 3,
   'storage/directory/log-directory.ts': 4,
-  'storage/log/record/load-check.ts': 1,
+  'storage/log/integrity-checkpoint/load-check.ts': 1,
   'src/replication/replica-updater.ts': 1,
   'src/raft/repair/folder-check.ts': 2,
   // Parts of the calls whose callers are checked.
@@ -446,7 +446,7 @@ const BLOCKING_SYNCS: Readonly<Record<string, number>> = {
   'storage/directory/directory-checkpoints.ts': 2,
   // Jobs, which run on a thread.
   'storage/file-job.ts': 1,
-  'storage/log/log-journal.ts': 1,
+  'storage/log/writing/log-journal.ts': 1,
   'storage/set-aside/write-entry.ts': 3,
   // Only in inline mode, when the journal is created or removed.
   'storage/journal/journal-file.ts': 2,

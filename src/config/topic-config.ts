@@ -1,5 +1,5 @@
 import type { LogConfig, TopicCompressionType } from '#storage/log/log-config.js'
-import type { LogTiering } from '#storage/log/tiering-types.js'
+import type { LogTiering } from '#storage/log/tiering/tiering-types.js'
 import type { BrokerConfig } from './broker-config.js'
 import { type CopyWriter, parseCopyWriter } from './copy-writer.js'
 import type { ConfigMap } from './layers.js'

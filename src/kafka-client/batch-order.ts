@@ -1,22 +1,16 @@
 /*
- * Checks the offsets of fetched batches.
+ * Checks fetched batches by the rule of `judgeBatch`. One flipped bit makes an intact batch claim other offsets, and a
+ * reader that believes it skips all records in between.
  *
- * The checksum of a batch does not cover its base offset. So one flipped bit makes an intact batch claim other offsets,
- * and a reader that believes it skips all records in between. Only the neighbours of the batch show the damage:
- *
- *   intact    990-999 | 1000-1009 | 1010-1019
- *   damaged   990-999 | 2024-2033 | 1010-1019
- *
- * A batch after a gap is therefore trusted only if the header of its successor fits it. If the response has no
- * successor, a second fetch at the claimed offsets must return the same batch. A first batch that begins before the
- * fetched offset is checked likewise, because a flipped bit may also lower an offset.
- *
- * A batch that has moved within a real gap, as in a compacted log, cannot be told from an intact one.
+ * If the response has no successor that confirms a batch after a gap, a second fetch at the claimed offsets must return
+ * the same batch. A first batch that begins before the fetched offset is checked likewise, because a flipped bit may
+ * also lower an offset.
  */
 import { ErrorCode } from '#protocol/errors.js'
 import * as batch from '#protocol/records/batch.js'
 import { readLegacyRecords } from '#protocol/records/legacy.js'
-import { isIntactAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { completeSizeAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { isDamaged, judgeBatch, placeFrom } from '#storage/segment/batch-rule.js'
 import { Failure, refusal } from './failure.js'
 import { INFLATED_BYTES_MAX } from './gaps.js'
 import { type FetchPosition, fetchFromLeader, type LeaderFetch, type LeaderTransport } from './leader-requests.js'
@@ -98,27 +92,18 @@ function scan(records: Uint8Array, offset: number) {
   const stop = (fault: string | null) => ({ first, last, rest, fault })
   for (;;) {
     const { at, expectedOffset } = rest
-    const size = sizeAt(records, at)
-    if (size === null) return stop('has a wrong size or format')
-    if (size === 0) return stop(null)
-    if (!isIntactAt(records, at)) return stop('has a wrong checksum')
+    // The first batch may begin before the fetched offset. `trustBatches` confirms a last batch that follows a gap.
+    const nextOffset = last === null ? Math.max(0, Math.min(offsetAfter(records, at) ?? 0, offset)) : expectedOffset
+    const verdict = judgeBatch(records, at, placeFrom(nextOffset))
+    if (verdict === 'cut off') return stop(null)
+    if (isDamaged(verdict)) return stop(`has a ${verdict}`)
     const [baseOffset, endOffset] = [claimedOffset(records, at), lastOffsetAt(records, at) + 1]
-    const isPossible = baseOffset >= 0 && endOffset > baseOffset && Number.isSafeInteger(endOffset)
-    if (!isPossible || (last !== null && baseOffset < expectedOffset)) return stop(WRONG_OFFSET)
-    rest.at += size
+    if (baseOffset < nextOffset) return stop(WRONG_OFFSET)
+    rest.at += batch.sizeInBytes(records, at)
     if (endOffset <= offset) continue
     last = { at, bytes: records.subarray(at, rest.at), baseOffset, endOffset, expectedOffset }
     first ??= last
     rest.expectedOffset = endOffset
-  }
-}
-
-/** The size of the batch at `at`. It is 0 if the batch is cut short, and null if its header is impossible. */
-function sizeAt(records: Uint8Array, at: number): number | null {
-  try {
-    return batch.batchSizeAt(records, at, records.length)
-  } catch {
-    return null
   }
 }
 
@@ -133,7 +118,8 @@ function offsetAfter(records: Uint8Array, at: number): number | null {
  */
 function claimedOffset(records: Uint8Array, at: number): number {
   const offset = batch.baseOffset(records, at)
-  if (!sizeAt(records, at) || batch.magic(records, at) >= batch.CURRENT_MAGIC) return offset
+  if (completeSizeAt(records, at, records.length - at) === 0 || batch.magic(records, at) >= batch.CURRENT_MAGIC)
+    return offset
   try {
     const offsets = Array.from(readLegacyRecords(records, at, INFLATED_BYTES_MAX), record => record.offset)
     return offset - (offsets.at(-1)! - offsets[0]!)
@@ -157,14 +143,14 @@ async function probe(
     const [fetched] = await fetchFromLeader(transport, [{ ...position, offset, lastFetchedEpoch: -1 }], limits)
     // Pass these errors on. Without leader epochs, they are the reader's only sign that the leader may have changed.
     if (LOG_CHANGES.includes(fetched!.errorCode)) throw refusal(fetched!, nameOf(position))
-    const { first } = scan(fetched!.records, offset)
-    return { ...fetched!, first, isSame: first !== null && Buffer.compare(first.bytes, claimed.bytes) === 0 }
+    // The batch may now come with a successor that contradicts it, so that the scan stops at it.
+    const { first, rest } = scan(fetched!.records, offset)
+    const [at, size] = [(first ?? rest).at, claimed.bytes.length]
+    const isSame = Buffer.compare(fetched!.records.subarray(at, at + size), claimed.bytes) === 0
+    return { ...fetched!, first, isSame, successorOffset: offsetAfter(fetched!.records, at + size) ?? Infinity }
   }
-  const { errorCode, records, highWatermark, first, isSame } = await fetch(offset)
-  if (isSame) {
-    const successorOffset = offsetAfter(records, first!.at + claimed.bytes.length) ?? Infinity
-    return successorOffset < claimed.endOffset ? 'wrong' : 'right'
-  }
+  const { errorCode, highWatermark, first, isSame, successorOffset } = await fetch(offset)
+  if (isSame) return successorOffset < claimed.endOffset ? 'wrong' : 'right'
   const isOutOfRange = errorCode === ErrorCode.OFFSET_OUT_OF_RANGE
   // The log start offset may lie inside the batch, so an out-of-range error is no sign of damage here. But the log
   // may still have the offset just before the fetched one, which the batch claims too.

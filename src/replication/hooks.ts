@@ -4,7 +4,7 @@
  */
 import type { LogDirectory } from '#storage/directory/log-directory.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import type { LocalBeginning } from '#storage/log/tiering-types.js'
+import type { LocalBeginning } from '#storage/log/tiering/tiering-types.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import type { MetadataImage, PartitionImage } from '../metadata/image.js'
 import type { Millis } from '../runtime/ports.js'

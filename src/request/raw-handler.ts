@@ -71,11 +71,8 @@ export interface Channel extends WorkSource {
   onceLeft(forget: () => void): () => void
   /** Closes the connection and logs `why` as the reason. */
   refuse(why: string): void
-  /**
-   * Hints that the client will probably send another request as soon as it has the response. Returns whether the client
-   * has recently done so.
-   */
-  expectRequest?(): boolean
+  /** Hints that the client will probably send another request as soon as it has the response. */
+  expectRequest?(): void
   /** Marks the client as a follower, whose fetches have priority over consumers when memory is short. */
   expectReplication?(): void
   /**

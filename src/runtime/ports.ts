@@ -72,6 +72,7 @@ export interface FileRange {
   send(socket: number, from: number): number
   /** Returns a copy of the requested bytes, or null if the read would block. */
   readCached(from: number, length: number): Buffer | null
+  /** Reads about `length` bytes, and at least one, off the event loop. */
   read(from: number, length: number): Promise<Buffer>
   requireIntact(): void
 }
@@ -94,11 +95,8 @@ export interface Connection {
   takesFiles?(): boolean
   /** Like `write`, but the parts may include file ranges. If reading a range fails, the connection is destroyed. */
   writeFiles?(parts: readonly (Uint8Array | FileRange)[], done: () => void): void
-  /**
-   * Hints that the peer will send another request right after our next response, so that busy polling may pay off.
-   * Returns whether the peer's recent requests did arrive that quickly.
-   */
-  expectRequest?(): boolean
+  /** Hints that the peer will send another request right after our next `write`, so that busy polling may pay off. */
+  expectRequest?(): void
   /** The number of written bytes that the operating system has not accepted yet. */
   readonly bytesWaiting: number
   /** The unsent bytes of the current write. The count shrinks as the peer reads. */

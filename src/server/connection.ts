@@ -187,8 +187,8 @@ export class ServerConnection implements ConnectionHandler, BufferWaiter {
     this.responses = new ResponseQueue(transport, host.pool, host.budget, host.queued, events)
   }
 
-  expectRequest(): boolean {
-    return this.transport.expectRequest?.() ?? false
+  expectRequest(): void {
+    this.transport.expectRequest?.()
   }
 
   get isFollower(): boolean {

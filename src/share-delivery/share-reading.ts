@@ -3,7 +3,7 @@
 import * as batch from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
-import { readLocation } from '#storage/log/reader.js'
+import { readLocation } from '#storage/log/reading/reader.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
 import { baseOffsetAt, lastOffsetAt } from '#storage/segment/any-batch.js'
 import type { RemoteRead } from '../replication/partition/remote-log.js'

@@ -3,7 +3,7 @@
  * of the rules that produced it. A violation is a bug: the task reports it and does not delete.
  */
 import { strict as assert } from 'node:assert'
-import type { LocalBeginning } from '#storage/log/tiering-types.js'
+import type { LocalBeginning } from '#storage/log/tiering/tiering-types.js'
 import type { RemoteTarget } from '../replication/hooks.js'
 import { findSharedEnd } from './metadata/lineage.js'
 import type { PartitionSegments } from './metadata/partition-segments.js'

@@ -1,4 +1,4 @@
-import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epochs/epoch-history.js'
 
 /** Names a partition in the store and in `__remote_log_metadata`. Comparisons use `topicId` and `partition` only. */
 export interface TieredPartitionId {

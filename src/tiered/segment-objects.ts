@@ -5,7 +5,7 @@
  *                                                             .indexes        its index files, concatenated
  *                                                             .rsm-manifest   their sizes; it is uploaded last
  */
-import type { SegmentIndexes, SegmentUpload } from '#storage/log/tiering-types.js'
+import type { SegmentIndexes, SegmentUpload } from '#storage/log/tiering/tiering-types.js'
 import type { ObjectStore } from '../object-store/object-store.js'
 import { decodeCustomPlace } from './objects/custom-metadata.js'
 import { damaged, objectName } from './objects/damage.js'

@@ -2,7 +2,7 @@ import { checksumText } from '../checkpoints/seal.js'
 import { resumeCheckpointName } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogEnvironment } from '../log/log-environment.js'
-import type { ResumePoint } from '../log/resume-point.js'
+import type { ResumePoint } from '../log/recovery/resume-point.js'
 import { LogError } from '../log-error.js'
 
 const VERSION = 1

@@ -1,12 +1,6 @@
 import { BATCH_HEADER_BYTES } from '#protocol/records/batch.js'
-import {
-  baseOffsetAt,
-  completeSizeAt,
-  HEADER_BYTES_MAX,
-  isIntactAt,
-  lastOffsetAt,
-  leaderEpochAt,
-} from '../segment/any-batch.js'
+import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt, leaderEpochAt } from '../segment/any-batch.js'
+import { judgeBatch, placeFrom } from '../segment/batch-rule.js'
 import { claimedOffsetCounts, type Damage } from '../segment/damage.js'
 import type { ScannedBatch } from '../segment/header-scan.js'
 
@@ -37,9 +31,7 @@ export interface ScanRange {
 /**
  * Checks the batches of a segment, and finds the next intact batch after each damaged one.
  *
- * A batch's checksum does not cover its base offset and leader epoch, so the scan checks these against the neighbouring
- * batches. A base offset that is too high looks like a gap, but the next batch's offset then goes backwards. In a log
- * with real gaps, either of the two batches may be the wrong one, so both count as damaged.
+ * If two batches overlap in a log with real gaps, either may be the wrong one, so both count as damaged.
  */
 export class BatchScan {
   readonly damage: Damage[] = []
@@ -168,21 +160,22 @@ export class BatchScan {
   #findProblem(position: number, size: number): string | null {
     const { buffer } = this.#batch
     const at = position - this.#bufferPosition
-    if (!isIntactAt(buffer, at)) return 'the checksum of a batch does not match'
+    const { endPosition, toOffset, gapsEnd = 0 } = this.#range
+    // Gaps and leader epochs are judged below and by the caller, because a scan may have to correct what the log knows.
+    const place = placeFrom(this.nextOffset, { endOffset: toOffset })
+    const verdict = judgeBatch(buffer, at, place, endPosition - this.#bufferPosition)
+    if (verdict === 'wrong checksum') return 'the checksum of a batch does not match'
     const [first, last] = [baseOffsetAt(buffer, at), lastOffsetAt(buffer, at)]
     const wrongOffset = `a batch has the base offset ${first}, which does not fit its neighbours`
-    if (!this.#isInRange(position) || position === this.#doubtedPosition) return wrongOffset
+    const nextFirst = this.#sizeAt(position + size) > 0 ? baseOffsetAt(buffer, at + size) : Infinity
+    const following = position + size === endPosition ? toOffset : nextFirst
+    const isMisplaced = position === this.#doubtedPosition || this.#isMisplaced(first, last, following)
+    if (isMisplaced || !this.#isInRange(position)) return wrongOffset
+    if (verdict === 'intact') return null
 
-    const hasNext = this.#sizeAt(position + size) > 0
-    const nextFirst = hasNext ? baseOffsetAt(buffer, at + size) : Infinity
-    const following = position + size === this.#range.endPosition ? this.#range.toOffset : nextFirst
-    if (this.#isMisplaced(first, last, following)) return wrongOffset
-    if (first > this.nextOffset && nextFirst <= last && nextFirst >= this.nextOffset) {
-      const isNextRight = nextFirst === this.nextOffset + last + 1 - first && first > (this.#range.gapsEnd ?? 0)
-      if (!isNextRight) this.#doubtedPosition = position + size
-      return wrongOffset
-    }
-    return null
+    // The next batch contradicts this one. Where gaps are real, it may be the damaged one.
+    if (nextFirst !== this.nextOffset + last + 1 - first || first <= gapsEnd) this.#doubtedPosition = position + size
+    return wrongOffset
   }
 
   #findWrongEpoch(position: number, size: number): string | null {

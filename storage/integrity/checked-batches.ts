@@ -1,9 +1,8 @@
-import { batchSizeAt, LOG_OVERHEAD_BYTES } from '#protocol/records/batch.js'
-import { InvalidRecordError } from '#protocol/records/error.js'
+import { LOG_OVERHEAD_BYTES, sizeInBytes } from '#protocol/records/batch.js'
 import { logSuffix } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { ReadResult } from '../log/log-types.js'
-import { readRecordsUnblocked } from '../log/unblocked-read.js'
+import { readRecordsUnblocked } from '../log/reading/unblocked-read.js'
 import { LogError } from '../log-error.js'
 import {
   baseOffsetAt,
@@ -13,6 +12,7 @@ import {
   lastOffsetAt,
   leaderEpochAt,
 } from '../segment/any-batch.js'
+import { isDamaged, judgeBatch, placeFrom } from '../segment/batch-rule.js'
 
 /**
  * What the reader knows about the offsets and epochs that the batches must have. The read began at `fromOffset`, and
@@ -36,48 +36,31 @@ const ANY_GAPS: KnownOrder = { fromOffset: 0, gapsBelow: Infinity }
  * Checks batches that were read from a log, and returns the total size of those that can be used. It stops at a batch
  * that is incomplete or has a later epoch than `epochMax`. Throws LogError CORRUPT_MESSAGE if a batch is damaged.
  *
- * If damage has raised a batch's base offset, the batch seems to follow a gap. Only the next batch reveals the damage,
- * because its offsets go backwards. So a batch after a gap is left for the next read, unless the next batch is in
- * `records` too.
- *
- * The last batch of a log has no next batch. To catch damage there too, we reject any gap beyond the offset
- * `gaps.gapsBelow`, where the log is known to have no gaps.
+ * A batch after a gap is left for the next read, unless it is the first, or the next header is in `records` too. The
+ * last batch of a log has no next header, so only `gapsBelow` can show a raised base offset there.
  */
-export function checkBatches(records: Buffer, epochMax = Infinity, gaps = ANY_GAPS): number {
-  let at = 0
-  let nextOffset = -1
+export function checkBatches(records: Buffer, epochMax = Infinity, known = ANY_GAPS): number {
+  const { fromOffset, gapsBelow, epochMin = -1 } = known
+  // The first batch may begin before the offset that was asked for.
+  const firstOffset = records.length < LOG_OVERHEAD_BYTES ? 0 : Math.min(baseOffsetAt(records, 0), fromOffset)
+  const epochOf = (offset: number): number => (offset < gapsBelow ? -1 : (known.epochOf?.(offset) ?? -1))
+  const place = placeFrom(firstOffset, { gapsEnd: Math.max(fromOffset, gapsBelow), epochOf })
   let lastEpoch = -1
-  for (let size = sizeAt(records, 0); size > 0; size = sizeAt(records, at)) {
-    const first = baseOffsetAt(records, at)
-    const epoch = leaderEpochAt(records, at)
-    if (epoch > epochMax) break
-    if (!isIntactAt(records, at)) throw damaged(first, 'its checksum does not match')
-    if (first > Math.max(nextOffset, gaps.fromOffset, gaps.gapsBelow))
-      throw damaged(first, 'the log has no gap before it')
-    const known = gaps.epochOf?.(first) ?? -1
-    const isEpochWrong = known >= 0 ? epoch !== known : epoch < Math.max(lastEpoch, gaps.epochMin ?? -1)
-    if (isEpochWrong && first >= gaps.gapsBelow) throw damaged(first, `its leader epoch ${epoch} does not fit the log`)
+  for (let at = 0; ; at += sizeInBytes(records, at)) {
+    const verdict = judgeBatch(records, at, place)
+    if (verdict === 'cut off' || (verdict === 'unconfirmed' && at > 0)) return at
+    const [first, epoch] = [baseOffsetAt(records, at), leaderEpochAt(records, at)]
+    if (epoch > epochMax && verdict !== 'wrong length') return at
+    if (isDamaged(verdict)) throw damaged(first, `it has a ${verdict}`)
 
-    const following = records.length - at - size
-    if (at > 0 && first > nextOffset && following < LOG_OVERHEAD_BYTES) break
-    const nextFirst = following < LOG_OVERHEAD_BYTES ? Infinity : baseOffsetAt(records, at + size)
-    nextOffset = lastOffsetAt(records, at) + 1
-    if (nextFirst < nextOffset) throw damaged(first, `the next batch begins at offset ${nextFirst}`)
-    const nextEpoch = following < HEADER_BYTES_MAX ? epoch : leaderEpochAt(records, at + size)
+    // Without the log's epochs, a batch's epoch must at least fit those of its neighbours.
+    const next = at + sizeInBytes(records, at)
+    const nextEpoch = records.length - next < HEADER_BYTES_MAX ? epoch : leaderEpochAt(records, next)
     const isOutlier = lastEpoch >= 0 && nextEpoch >= lastEpoch && (epoch < lastEpoch || epoch > nextEpoch)
-    if (isOutlier) throw damaged(first, `its leader epoch ${epoch} does not fit its neighbours`)
+    if (isOutlier || (first >= gapsBelow && epoch < Math.max(lastEpoch, epochMin)))
+      throw damaged(first, 'it has a wrong leader epoch')
     lastEpoch = epoch
-    at += size
-  }
-  return at
-}
-
-function sizeAt(records: Buffer, at: number): number {
-  try {
-    return batchSizeAt(records, at, records.length)
-  } catch (error) {
-    if (!(error instanceof InvalidRecordError)) throw error
-    throw new LogError('CORRUPT_MESSAGE', error.message, { cause: error })
+    place.nextOffset = lastOffsetAt(records, at) + 1
   }
 }
 

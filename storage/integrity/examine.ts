@@ -7,8 +7,8 @@ import {
   timeIndexSuffix,
   txnIndexSuffix,
 } from '../file-names.js'
+import { describeSize } from '../log/integrity-checkpoint/load-check.js'
 import type { PartitionLog } from '../log/log.js'
-import { describeSize } from '../log/record/load-check.js'
 import { baseOffsetAt, lastOffsetAt } from '../segment/any-batch.js'
 import type { Damage } from '../segment/damage.js'
 import { addDigest, digestBatch } from '../segment/digest.js'

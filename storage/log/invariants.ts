@@ -4,7 +4,7 @@
  */
 import { strict as assert } from 'node:assert'
 import type { Segment } from '../segment/segment.js'
-import type { EpochEntry } from './epoch-history.js'
+import type { EpochEntry } from './epochs/epoch-history.js'
 import type { LogState } from './log-state.js'
 
 /** Asserts that the log start offset is not above the log end offset. Call it with new values before a change. */

@@ -1,4 +1,4 @@
-import type { LogTiering } from './tiering-types.js'
+import type { LogTiering } from './tiering/tiering-types.js'
 
 export type TopicCompressionType = 'producer' | 'uncompressed' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 

@@ -13,7 +13,7 @@ import { DamageError } from '../segment/damage.js'
 import { HeaderCursor } from '../segment/header-cursor.js'
 import { IndexPageCache } from '../segment/index-page-cache.js'
 import { SetAsideStore } from '../set-aside/store.js'
-import { LastWrite } from './last-write.js'
+import { LastWrite } from './reading/last-write.js'
 
 export interface LogEnvironmentOptions {
   readonly io: DirectoryIo

@@ -3,15 +3,15 @@ import { LogError } from '../log-error.js'
 import type { ProducerState } from '../producers/producer-state.js'
 import type { LogPlace, Segment } from '../segment/segment.js'
 import { AbortedCheckpoint } from './aborted-checkpoint.js'
-import { EpochFile } from './epoch-file.js'
-import type { EpochHistory } from './epoch-history.js'
+import { EpochFile } from './epochs/epoch-file.js'
+import type { EpochHistory } from './epochs/epoch-history.js'
+import { IntegrityRecord } from './integrity-checkpoint/record.js'
 import type { LogConfig } from './log-config.js'
 import type { LogEnvironment } from './log-environment.js'
 import { LogFolder } from './log-folder.js'
 import { loadProducerState } from './producers/producer-loader.js'
 import { markUnindexed } from './producers/replay.js'
 import { SnapshotFiles } from './producers/snapshot-files.js'
-import { IntegrityRecord } from './record/record.js'
 
 export interface LogStateOptions {
   readonly environment: LogEnvironment

@@ -9,11 +9,10 @@ import type { Removals } from '../removals.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
 import { knownDamage, type Segment } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
-import { Appender } from './appender.js'
 import { setAllAside } from './dropped-records.js'
-import type { EpochEntry } from './epoch-history.js'
+import type { EpochEntry } from './epochs/epoch-history.js'
+import type { IntegrityView } from './integrity-checkpoint/record.js'
 import type { LogConfig } from './log-config.js'
-import { LogJournal } from './log-journal.js'
 import type { LogState } from './log-state.js'
 import type {
   AppendInfo,
@@ -25,15 +24,17 @@ import type {
   TimestampOffset,
 } from './log-types.js'
 import { Preparer } from './preparer.js'
-import { LogReader, outOfRange } from './reader.js'
-import type { IntegrityView } from './record/record.js'
-import { type ResumePoint, takeResumePoint } from './resume-point.js'
+import { FreshRanges } from './reading/fresh-ranges.js'
+import { LogReader, outOfRange } from './reading/reader.js'
+import { offsetForTime, offsetOfMaxTimestamp } from './reading/time-lookup.js'
+import { type ResumePoint, takeResumePoint } from './recovery/resume-point.js'
 import { deleteOldSegments, moveStart, noteRaisedRetention, planRetention, type RetentionPlan } from './retention.js'
-import { closedSegments, type ReadUploaded, readLocalBeginning, repairSnapshots } from './segment-copy.js'
-import { Syncer } from './syncer.js'
-import type { ClosedSegment, LocalBeginning } from './tiering-types.js'
-import { offsetForTime, offsetOfMaxTimestamp } from './time-lookup.js'
+import { closedSegments, type ReadUploaded, readLocalBeginning, repairSnapshots } from './tiering/segment-copy.js'
+import type { ClosedSegment, LocalBeginning } from './tiering/tiering-types.js'
 import { truncateFullyAndStartAt, truncateTo } from './truncation.js'
+import { Appender } from './writing/appender.js'
+import { LogJournal } from './writing/log-journal.js'
+import { Syncer } from './writing/syncer.js'
 
 /**
  * The log of one partition in Kafka's file format. It knows nothing about replicas, consumers or clocks: high watermark
@@ -48,6 +49,7 @@ export class PartitionLog {
   readonly #syncer: Syncer
   readonly #journal: LogJournal
   readonly #reader: LogReader
+  #fresh: FreshRanges | null = null
   readonly #preparer: Preparer
 
   constructor(state: LogState) {
@@ -353,6 +355,16 @@ export class PartitionLog {
     return this.#reader.readInto(location, target, at)
   }
 
+  /** Like `readInto`, but throws KAFKA_STORAGE_ERROR if the file is too short. */
+  readWhole(location: ReadLocation, target: Buffer): void {
+    this.#reader.readWhole(location, target)
+  }
+
+  /** The ranges that consumers may get from their files, without another check. */
+  get fresh(): FreshRanges {
+    return (this.#fresh ??= new FreshRanges(this.state, this.#reader))
+  }
+
   /**
    * Checks a slice that was read into `buffer` at `at`, and returns the size of the whole, intact batches at its start.
    * Damage starts its repair. Throws CORRUPT_MESSAGE if the first batch is damaged, and ColdRead like `loadHistory`.
@@ -636,11 +648,6 @@ export class PartitionLog {
   /** Frees what the log needs only for `lastStableOffset` at a lower high watermark. */
   noteHighWatermark(offset: number): void {
     this.state.noteHighWatermark(offset)
-  }
-
-  /** Caches the header of the batch at the start of `bytes`, so that locating that batch needs no disk read. */
-  rememberBatch(location: ReadLocation, bytes: Buffer): void {
-    this.#reader.rememberBatch(location, bytes)
   }
 
   /** Returns an upper bound of the offsets in the located slice. It is not exact, because the index is sparse. */

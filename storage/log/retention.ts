@@ -1,6 +1,5 @@
 import { deletedSuffix, metadataTopic } from '../file-names.js'
 import type { Segment } from '../segment/segment.js'
-import type { Appender } from './appender.js'
 import { setSegmentsAside } from './dropped-records.js'
 import { expectAdvance, expectCommitted } from './invariants.js'
 import type { PartitionLog } from './log.js'
@@ -8,7 +7,8 @@ import type { LogConfig } from './log-config.js'
 import type { LogState } from './log-state.js'
 import type { DeletedSegment } from './log-types.js'
 import { markForRebuild } from './producers/replay.js'
-import { expectCopied } from './tiering-invariants.js'
+import { expectCopied } from './tiering/tiering-invariants.js'
+import type { Appender } from './writing/appender.js'
 
 type Reason = DeletedSegment['reason']
 

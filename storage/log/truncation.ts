@@ -2,13 +2,13 @@ import { logSuffix } from '../file-names.js'
 import { wholeDamage } from '../segment/damage.js'
 import type { FoundBatch } from '../segment/segment.js'
 import type { SetAsideCause } from '../set-aside/entry.js'
-import type { Appender } from './appender.js'
 import { setAllAside, setEndAside } from './dropped-records.js'
 import { expectOrderedBounds, expectReadyToTruncate, expectTruncated } from './invariants.js'
-import { newSegment } from './log-loader.js'
 import type { LogState } from './log-state.js'
-import type { Syncer } from './syncer.js'
-import type { LocalBeginning } from './tiering-types.js'
+import { newSegment } from './recovery/log-loader.js'
+import type { LocalBeginning } from './tiering/tiering-types.js'
+import type { Appender } from './writing/appender.js'
+import type { Syncer } from './writing/syncer.js'
 
 /**
  * Truncates a log to `offset`: removes the batch that contains `offset` and all later ones. In this example, braces

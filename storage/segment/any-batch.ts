@@ -34,6 +34,13 @@ export function completeSizeAt(buffer: Uint8Array, position: number, left: numbe
   return version === 0 || version === 1 ? size : 0
 }
 
+/** Returns the size of the whole batches among the first `bytes` of a buffer. */
+export function wholeBytesOf(buffer: Uint8Array, bytes = buffer.length): number {
+  let at = 0
+  for (let size = 0; (size = completeSizeAt(buffer, at, bytes - at)) > 0;) at += size
+  return at
+}
+
 /** Returns a batch's first offset. For a compressed legacy message, returns the last offset instead. */
 export const baseOffsetAt = baseOffset
 

@@ -100,7 +100,8 @@ export class CachedPages {
     const now = uptimeMs()
     if (position >= this.#freshFrom && now - this.#freshAt < 2 * FRESH_MS) return true
     const continues = position >= this.#confirmedFrom && position <= this.#confirmedUntil
-    if (continues && end <= this.#confirmedUntil && now - this.#confirmedAt < CONFIRMED_MS) return true
+    const isConfirmed = continues && now - this.#confirmedAt < CONFIRMED_MS
+    if (isConfirmed && end <= this.#confirmedUntil) return true
     const calls = loadLinuxCalls()
     if (calls === null) return null
     const hasNoWait = this.#takesNoWait(calls, descriptor)
@@ -120,6 +121,8 @@ export class CachedPages {
       // its own cache, which mincore cannot see.
       return isResident === false && hasNoWait ? false : null
     }
+    // Keep the earlier part, because a range is sent after the next one has been checked.
+    if (isConfirmed) return this.#confirm(this.#confirmedFrom, until, this.#confirmedAt)
     return this.#confirm(position, until, now)
   }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { createWideTopic, WIDE_PARTITIONS } from './events.js'
 import { preparePageCache } from './page-cache.js'
-import { combine, type LoadResult, type Measurable, perCpu, rate, requestsPerCpu, runLoad, type Work } from './works.js'
+import { combine, type LoadResult, type Measurable, perCpu, rate, runLoad, untilStale, type Work } from './works.js'
 
 /*
  * A consumer that is behind. 100 partitions have 8 MiB each, in batches of 16 KiB. In one pass, the consumer reads the
@@ -28,7 +28,14 @@ async function fillTopic(load: string, broker: Measurable): Promise<void> {
   await runLoad(load, broker, TOPIC, ['fetch-all', '--fetch-max', '16384'], broker.kind.name === 'Kafka' ? 8 : 2)
 }
 
-function catchUp(name: string, cachedMib: number): Work {
+/** Combines loads that have run at the same time. The longest one has seen nearly all of the broker's CPU time. */
+function together(results: readonly LoadResult[]): LoadResult {
+  const longest = results.reduce((one, other) => (other.seconds > one.seconds ? other : one))
+  const mib = results.reduce((sum, { mib_s, seconds }) => sum + mib_s * seconds, 0)
+  return { ...longest, mib_s: mib / longest.seconds, cpu_s: Math.max(...results.map(({ cpu_s }) => cpu_s)) }
+}
+
+function catchUp(name: string, cachedMib: number, groups = 1): Work {
   const args = `catch-up --fetch-max ${256 * 1024} --mib ${READ_MIB} --linger ${LINGER_SECONDS}`.split(' ')
   return {
     name: `catch-up, ${name}`,
@@ -40,8 +47,9 @@ function catchUp(name: string, cachedMib: number): Work {
       const passes: LoadResult[] = []
       const end = performance.now() + seconds * 1000
       while (passes.length < PASSES_MIN || performance.now() < end) {
-        await preparePageCache(load, broker.directory!, TOPIC, cachedMib)
-        const pass = await runLoad(load, broker, TOPIC, [...args, '--pid', String(broker.pid)], 60)
+        await Promise.all([preparePageCache(load, broker.directory!, TOPIC, cachedMib), untilStale()])
+        const consume = () => runLoad(load, broker, TOPIC, [...args, '--pid', String(broker.pid)], 60)
+        const pass = together(await Promise.all(Array.from({ length: groups }, consume)))
         assert.ok(pass.seconds < 60, `${broker.kind.name} did not finish a pass`)
         passes.push(pass)
       }
@@ -61,7 +69,7 @@ function refetch(kib: number, name: string, cachedMib: number): Work {
     name: `the same ${kib} KiB of each partition, ${name}`,
     topic: TOPIC,
     args,
-    figures: [requestsPerCpu],
+    figures: [perCpu],
     prepare: fillTopic,
     async measure(load, broker, seconds) {
       await preparePageCache(load, broker.directory!, TOPIC, cachedMib)
@@ -75,6 +83,7 @@ export const CATCH_UP_WORKS: readonly Work[] = [
   catchUp('all cached', Number.POSITIVE_INFINITY),
   catchUp('first 4 MiB cached', 4),
   catchUp('nothing cached', 0),
+  catchUp('three groups, all cached', Number.POSITIVE_INFINITY, 3),
   refetch(256, 'all cached', Number.POSITIVE_INFINITY),
   refetch(16, 'all cached', Number.POSITIVE_INFINITY),
   refetch(16, 'first 256 KiB cached', 0.25),

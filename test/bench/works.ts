@@ -1,14 +1,16 @@
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { ascending } from '#src/base/lists.js'
+import { FRESH_MS } from '#storage/log/reading/fresh-ranges.js'
 import type { Running } from './brokers.js'
 
 const run = promisify(execFile)
 
-/** How often a fetch that reaches the end of the topic starts again. */
-const REPEATS_MAX = 20
+/** Ottla does not check records again while they are fresh. So a pass over the same records waits this long. */
+export const untilStale = () => sleep(FRESH_MS + 50)
 
 /** The output of the load generator. */
 export interface LoadResult {
@@ -63,12 +65,12 @@ export const rate: Figure = { name: 'throughput', unit: 'MiB/s', of: m => m.mib_
 export const perCpu: Figure = { name: 'per CPU second', unit: 'MiB', of: mibPerCpuSecond }
 export const p50: Figure = { name: 'p50', unit: 'ms', of: m => m.p50_ms }
 export const p99: Figure = { name: 'p99', unit: 'ms', of: m => m.p99_ms }
-export const requestsPerCpu: Figure = { name: 'per CPU second', unit: 'requests', of: requestsPerCpuSecond }
+const requestsPerCpu: Figure = { name: 'per CPU second', unit: 'requests', of: requestsPerCpuSecond }
 
 function fetch(name: string, bytes: number): Work {
   const topic = 'fill'
   const args = ['fetch', '--fetch-max', String(bytes)]
-  return { name, topic, args, figures: [perCpu, rate, p99], prepare: (load, broker) => fill(load, broker, topic, 128) }
+  return { name, topic, args, figures: [perCpu, rate, p99], prepare: (load, broker) => fill(load, broker, topic, 512) }
 }
 
 function produce(name: string, batchBytes: number): Work {
@@ -151,12 +153,11 @@ export async function measure(
   const before = broker.cpuSeconds()
   const loopBefore = work.measuresLoop ? readLoopSeconds(broker) : null
   const results: LoadResult[] = []
-  let elapsed = 0
+  const end = performance.now() + seconds * 1000
   do {
-    const result = await runFor(seconds)
-    results.push(result)
-    elapsed += result.seconds
-  } while (args[0] === 'fetch' && elapsed < seconds && results.length < REPEATS_MAX)
+    if (args[0] === 'fetch') await untilStale()
+    results.push(await runFor(seconds))
+  } while (args[0] === 'fetch' && performance.now() < end)
   const all = combine(results)
   const cpuSeconds = broker.pid === undefined ? Math.max(broker.cpuSeconds() - before, 0.01) : all.cpu_s
   return { ...all, cpuSeconds, ...(loopBefore === null ? {} : { loopSeconds: readLoopSeconds(broker) - loopBefore }) }

@@ -5,7 +5,7 @@ import { needsBundle } from './imports.js'
 const needs = (name: string) => needsBundle([`dist/test/${name}.test.js`])
 
 test('tests of the log and of Raft run without the bundle', () => {
-  assert.deepEqual(['storage/log/appender', 'src/raft/driver'].filter(needs), [])
+  assert.deepEqual(['storage/log/writing/appender', 'src/raft/driver'].filter(needs), [])
 })
 
 test('a test that starts the command needs the bundle', () => assert.ok(needs('src/cli/json-errors')))

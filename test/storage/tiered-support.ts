@@ -1,5 +1,5 @@
 import type { LogConfig } from '#storage/log/log-config.js'
-import type { LogTiering } from '#storage/log/tiering-types.js'
+import type { LogTiering } from '#storage/log/tiering/tiering-types.js'
 
 /** The options of a tiered log without any retention, except as `tiering` says. */
 export function tiered(tiering: Partial<LogTiering> = {}, changes: Partial<LogConfig> = {}): Partial<LogConfig> {

@@ -1,5 +1,5 @@
 /** Validates the local retention and copy lag options of topics and brokers, with Kafka's rules. */
-import type { LogTiering } from '#storage/log/tiering-types.js'
+import type { LogTiering } from '#storage/log/tiering/tiering-types.js'
 import { retentionMsOf } from '../durations.js'
 import { longText } from '../option.js'
 import type { BrokerValues, TopicValues } from '../options.js'

@@ -1,11 +1,11 @@
 import * as batch from '#protocol/records/batch.js'
 import type { ReadResult } from '#storage/log/log-types.js'
-import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/reading/unblocked-read.js'
 import { completeSizeAt } from '#storage/segment/any-batch.js'
 import type { CommittedBatch, LeaderAndEpoch, MetadataLogListener } from '../../metadata/metadata-log.js'
 import type { MetadataRecord } from '../../metadata/record.js'
 import { decodeMetadataRecords, type OpenedSnapshot } from '../../metadata/snapshot-file.js'
-import { checkHeader, isIntact } from '../repair/batch-check.js'
+import { checkBatch } from '../repair/batch-check.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 import type { RaftLog } from './raft-log.js'
 
@@ -177,7 +177,7 @@ export class CommitFeed {
       if (completeSizeAt(buffer, position, buffer.length - position) === 0) break
       if (next >= this.#highWatermark || this.#own.has(next)) break
       // Never deliver a damaged batch. The listeners act on its records, and might delete partitions because of them.
-      if (!isIntact(buffer, position) || checkHeader(buffer, position, next, this.#log.epochOf(next)) !== null) {
+      if (checkBatch(buffer, position, next, this.#log.epochOf(next)) !== null) {
         throw new Error(`${this.#log.directoryPath}: the batch at offset ${next} is damaged. Start this node again.`)
       }
       const baseOffset = batch.baseOffset(buffer, position)

@@ -1,12 +1,12 @@
 import * as batch from '#protocol/records/batch.js'
 import type { ReadResult } from '#storage/log/log-types.js'
-import { readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { readRecordsUnblocked } from '#storage/log/reading/unblocked-read.js'
 import { LogError } from '#storage/log-error.js'
 import { completeSizeAt } from '#storage/segment/any-batch.js'
 import type { Logger } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'
 import type { FetchSnapshotResult, OutboundResult } from '../machine/raft-calls.js'
-import { checkHeader, isIntact } from '../repair/batch-check.js'
+import { checkBatch } from '../repair/batch-check.js'
 import type { MetadataScrubber } from '../repair/metadata-scrubber.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 
@@ -61,7 +61,7 @@ export class ResponseBytes {
     let next = buffer.length < batch.BATCH_HEADER_BYTES ? offset : Math.min(offset, batch.baseOffset(buffer, 0))
     for (let size = 0; (size = completeSizeAt(buffer, at, buffer.length - at)) > 0; at += size) {
       const epoch = this.#log.epochOf(Math.max(next, offset))
-      if (!isIntact(buffer, at) || checkHeader(buffer, at, next, epoch) !== null) return false
+      if (checkBatch(buffer, at, next, epoch) !== null) return false
       next = batch.lastOffset(buffer, at) + 1
     }
     // The remaining bytes must be a batch that the end of the buffer has cut off. If its length field says that it fits

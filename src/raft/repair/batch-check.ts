@@ -1,6 +1,7 @@
 /** Checks the batches of the metadata log and of its snapshots. */
 import * as batch from '#protocol/records/batch.js'
-import { completeSizeAt } from '#storage/segment/any-batch.js'
+import { completeSizeAt, isIntactAt } from '#storage/segment/any-batch.js'
+import { judgeBatch, placeFrom } from '#storage/segment/batch-rule.js'
 import { decodeControlRecords } from '../../metadata/snapshot-file.js'
 
 /** How many bytes of a file are read at a time. A larger batch is read whole. */
@@ -35,7 +36,7 @@ export function* checkBatches(size: number, visit: BatchVisitor): Generator<File
         wanted = Math.max(bytes, CHUNK_BYTES)
         break
       }
-      const problem = isIntact(buffer, at) ? visit(buffer, at) : 'has a wrong checksum'
+      const problem = isIntactAt(buffer, at) ? visit(buffer, at) : 'has a wrong checksum'
       if (problem !== null) return `the batch at byte ${position} ${problem}`
       at += bytes
       position += bytes
@@ -52,10 +53,6 @@ export function checkBatchesNow(size: number, read: (range: FileRange) => Buffer
   return step.value
 }
 
-export function isIntact(buffer: Buffer, position: number): boolean {
-  return batch.magic(buffer, position) === batch.CURRENT_MAGIC && batch.hasValidCrc(buffer, position)
-}
-
 /** Returns the timestamp in a snapshot's header, which tells snapshots apart; null if the batch is not a header. */
 export function headerTimeOf(buffer: Buffer, position: number): number | null {
   const first = batch.isControl(buffer, position) ? decodeControlRecords(buffer, position)[0] : undefined
@@ -63,9 +60,9 @@ export function headerTimeOf(buffer: Buffer, position: number): number | null {
   return first?.type === 'SNAPSHOT_HEADER' ? batch.readInt64(first.value, 2) : null
 }
 
-/** Checks a batch's base offset and leader epoch, which its checksum does not cover. Returns what is wrong, or null. */
-export function checkHeader(buffer: Buffer, position: number, offset: number, epoch: number): string | null {
-  const [foundOffset, foundEpoch] = [batch.baseOffset(buffer, position), batch.partitionLeaderEpoch(buffer, position)]
-  if (foundOffset !== offset) return `has offset ${foundOffset} instead of ${offset}`
-  return foundEpoch === epoch ? null : `has leader epoch ${foundEpoch} instead of ${epoch}`
+/** Returns what is wrong with a whole batch that must have this offset and leader epoch, or null. */
+export function checkBatch(buffer: Buffer, at: number, offset: number, epoch: number, checksCrc = true): string | null {
+  const place = placeFrom(offset, { gapsEnd: 0, epochOf: () => epoch })
+  const verdict = judgeBatch(buffer, at, place, buffer.length, buffer.length, checksCrc)
+  return verdict === 'intact' ? null : `has a ${verdict}`
 }

@@ -21,7 +21,7 @@ import { MetadataStartError, quorumStateName, readQuorumState } from '../log/quo
 import type { ElectionState, Loss } from '../machine/log-queries.js'
 import type { RaftConfig } from '../machine/raft-config.js'
 import { decodeQuorumChanges } from '../network/wire-calls.js'
-import { type BatchVisitor, checkBatchesNow, checkHeader, headerTimeOf, isIntact } from './batch-check.js'
+import { type BatchVisitor, checkBatch, checkBatchesNow, headerTimeOf } from './batch-check.js'
 
 /** While this file is in the metadata folder, the node neither votes nor stands for election. It holds the reason. */
 export const ABSTAINS_NAME = 'quorum-abstains'
@@ -166,7 +166,12 @@ class FolderCheck {
     file.close()
     for (let at = 0; at + batch.BATCH_HEADER_BYTES <= tail.length; at++) {
       if (batch.magic(tail, at) !== batch.CURRENT_MAGIC || completeSizeAt(tail, at, tail.length - at) === 0) continue
-      if (batch.baseOffset(tail, at) > this.end.endOffset && isIntact(tail, at)) return true
+      if (
+        batch.baseOffset(tail, at) > this.end.endOffset &&
+        batch.magic(tail, at) === batch.CURRENT_MAGIC &&
+        batch.hasValidCrc(tail, at)
+      )
+        return true
     }
     return false
   }
@@ -203,7 +208,7 @@ class FolderCheck {
       const found = batch.partitionLeaderEpoch(buffer, at)
       // The epoch rises at each LeaderChangeMessage, and nowhere else.
       const epoch = beginsEpoch || this.end.epoch === 0 ? Math.max(found, this.end.epoch + 1) : this.end.epoch
-      const problem = checkHeader(buffer, at, this.end.endOffset, epoch)
+      const problem = checkBatch(buffer, at, this.end.endOffset, epoch, false)
       this.#hasWrongHeader = problem !== null
       if (problem !== null) return problem
       // The message begins with an int16 version and the leader's id.

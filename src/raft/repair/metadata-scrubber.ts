@@ -11,7 +11,7 @@ import { pauseUntil } from '../../runtime/pause.js'
 import type { Clock, Logger, Millis, Timer } from '../../runtime/ports.js'
 import type { RaftLog } from '../log/raft-log.js'
 import type { SnapshotStore, StoredSnapshot } from '../snapshots/snapshot-store.js'
-import { type BatchVisitor, checkBatches, checkHeader, type FileRange, headerTimeOf } from './batch-check.js'
+import { type BatchVisitor, checkBatch, checkBatches, type FileRange, headerTimeOf } from './batch-check.js'
 
 const RETRY_MS: Millis = 200
 /** How long `scrub` waits for a repair. A repair that takes longer continues in the background. */
@@ -170,7 +170,7 @@ export class MetadataScrubber {
     const visit: BatchVisitor = (buffer, at) => {
       // The log no longer knows the epochs before its start offset, so accept any epoch there.
       const epoch = offset < log.logStartOffset ? batch.partitionLeaderEpoch(buffer, at) : log.epochOf(offset)
-      const problem = checkHeader(buffer, at, offset, epoch)
+      const problem = checkBatch(buffer, at, offset, epoch, false)
       if (problem === null) offset = batch.lastOffset(buffer, at) + 1
       return problem
     }

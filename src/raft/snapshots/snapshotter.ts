@@ -1,5 +1,5 @@
 import * as batch from '#protocol/records/batch.js'
-import { lookUp, readRecordsUnblocked } from '#storage/log/unblocked-read.js'
+import { lookUp, readRecordsUnblocked } from '#storage/log/reading/unblocked-read.js'
 import type { CommittedBatch, SnapshotId, SnapshotImage, SnapshotSource } from '../../metadata/metadata-log.js'
 import { compareSnapshots, type SnapshotContent, SnapshotWriter } from '../../metadata/snapshot-file.js'
 import type { VoterSet } from '../../metadata/voters.js'

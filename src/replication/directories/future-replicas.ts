@@ -5,8 +5,9 @@ import type { PartitionLog } from '#storage/log/log.js'
 import { readGeneration, writeGeneration } from '#storage/log/log-generation.js'
 import type { ReadResult } from '#storage/log/log-types.js'
 import { NOWHERE, readMoveTarget, writeMoveTarget } from '#storage/log/move-target.js'
-import type { LocalBeginning } from '#storage/log/tiering-types.js'
+import type { LocalBeginning } from '#storage/log/tiering/tiering-types.js'
 import { LogError } from '#storage/log-error.js'
+import { wholeBytesOf } from '#storage/segment/any-batch.js'
 import type { SetAsideCause } from '#storage/set-aside/entry.js'
 import { backOffMs, doubling } from '../../base/back-off.js'
 import { entryOf } from '../../base/lists.js'
@@ -370,7 +371,7 @@ export class FutureReplicas {
     }
     // The log may start within a batch. An empty copy starts at the beginning of that batch.
     if (read.firstBatchOffset < to.logEndOffset) to.truncateFullyAndStartAt(read.firstBatchOffset)
-    const end = wholeBatches(read.buffer)
+    const end = wholeBytesOf(read.buffer)
     const options = { leaderEpoch: EVERY_EPOCH, nowMs: this.#options.clock.wallTime(), origin: 'replication' } as const
     to.append(read.buffer, 0, end, options)
     this.#excessBytes += end
@@ -457,14 +458,3 @@ type Future = NonNullable<Partition['future']>
 
 /** The maximum leader epoch. Passing it to an append makes the log accept batches of any epoch. */
 const EVERY_EPOCH = 0x7fffffff
-
-/** Size of the complete batches at the start of `buffer`. */
-function wholeBatches(buffer: Buffer): number {
-  let at = 0
-  while (at + 12 <= buffer.length) {
-    const size = buffer.readInt32BE(at + 8) + 12
-    if (at + size > buffer.length) break
-    at += size
-  }
-  return at
-}

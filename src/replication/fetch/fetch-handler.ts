@@ -1,7 +1,8 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { ZERO_UUID } from '#protocol/schema.js'
 import { ColdRead } from '#storage/directory-io.js'
-import { readLocation } from '#storage/log/reader.js'
+import { FRESH_MS } from '#storage/log/reading/fresh-ranges.js'
+import { readLocation } from '#storage/log/reading/reader.js'
 import { LogError } from '#storage/log-error.js'
 import { isStagingPartition } from '../../config/copy-writer.js'
 import { CLUSTER_NAME } from '../../metadata/acl/acl-codes.js'
@@ -18,11 +19,11 @@ import { noteRefusal } from '../partition/recent-refusals.js'
 import { absenceCode, type HostedTopic, type TopicIndex } from '../partition/topic-index.js'
 import type { FetchChecks } from '../permission-checks.js'
 import type { ReplicationConfig } from '../replication-config.js'
+import { checkEarly, findLongCheck, findNextSlices } from './early-checks.js'
 import { FetchOperation, type FetchOutcome } from './fetch-operation.js'
 import type { FetchPartition } from './fetch-partition.js'
 import { estimateBytes, FetchPass, startLoad } from './fetch-pass.js'
 import {
-  dropEmptyBatches,
   type FetchParameters,
   isConsumer,
   isEmptyEnd,
@@ -31,17 +32,15 @@ import {
   presenceCode,
   readBound,
   readErrorCode,
-  sliceLocation,
 } from './fetch-reading.js'
 import { type FetchRequestData, readFetchRequest } from './fetch-request.js'
-import { FetchResponseWriter, type RecordPiece, UNSPLIT_BYTES_MAX } from './fetch-response.js'
+import { FetchResponseWriter } from './fetch-response.js'
 import { type FetchContext, type FetchSessions, withoutRepeats } from './fetch-session.js'
-import { FreshRecords } from './fresh-records.js'
 import { LeaderThrottle } from './leader-throttle.js'
 import { PreferredReplicas } from './preferred-replicas.js'
-import { AHEAD_BYTES_MAX, ReadAhead } from './read-ahead.js'
-import { type RecordLoad, shortRead } from './record-load.js'
+import type { RecordLoad } from './record-load.js'
 import { RecordLoads } from './record-loads.js'
+import { ResponseRecords, suitsFile } from './response-records.js'
 
 const ERROR_CODE_FROM = 7
 const STORAGE_ERROR_FROM = 6
@@ -86,12 +85,11 @@ export interface FetchHandlerOptions {
 
 /** A response of at least this size suggests that the consumer is catching up and will fetch again at once. */
 const CATCHING_UP_BYTES = 32 * 1024
-/** Records below this size are copied into the response, which is cheaper than sending them from their file. */
-const RANGE_BYTES_MIN = 32 * 1024
+/** A response up to this size is faster if it is copied. */
+const COPIED_BYTES_MAX = 128 * 1024
 
 /**
- * Handles Fetch requests. Records go from the page cache directly into the buffers of the response, or to the socket.
- * A consumer's records are checked on the way, unless they were appended a moment ago. Followers check their own.
+ * Handles Fetch requests. A consumer gets only checked records (see ResponseRecords). Followers check their own.
  * Uncached records are read off the event loop (see FetchPass). A fetch with too few records waits until one of its
  * partitions changes, its disk reads finish, or `maxWaitMs` expires.
  */
@@ -104,8 +102,6 @@ export class FetchHandler {
   readonly #options: FetchHandlerOptions
   readonly #preferred: PreferredReplicas
   readonly #throttle: LeaderThrottle
-  readonly #ahead: ReadAhead
-  readonly #fresh = new FreshRecords()
   readonly #waitMsMax: Millis
   /**
    * A scratch ReadLocation in which `bytesReadable` locates records. That method must not use the ReadLocation of the
@@ -124,7 +120,6 @@ export class FetchHandler {
     this.#waitMsMax = options.config.consumerFetchWaitMsMax ?? -1
     this.#preferred = new PreferredReplicas(options)
     this.#throttle = new LeaderThrottle(options)
-    this.#ahead = new ReadAhead(options.clock, this.#onUnexpected)
   }
 
   /** Whether a fetch may get records of a partition now. A follower may have to wait, for safety or for a quota. */
@@ -173,6 +168,7 @@ export class FetchHandler {
     let deadline = operation.deadlineAfter(pass, isWoken, now)
     if (deadline > now || pass.overflowBytes <= budget.hugeBytes) operation.releaseReservation()
     else deadline = operation.reserve(budget.buffers, pass.bytes, now)
+    if (deadline <= now && this.#startLongCheck(operation, now)) deadline = now + FRESH_MS
     if (deadline > now) {
       operation.response ??= operation.channel.responses.defer('alone', operation.partitions.length * PARTITION_BYTES)
       if (operation.park(deadline)) return
@@ -182,6 +178,20 @@ export class FetchHandler {
     }
     operation.leaveLoads()
     this.#respond(operation, now)
+  }
+
+  /** Spreads a long check over several turns of the event loop. Returns whether the fetch must wait for that. */
+  #startLongCheck(operation: FetchOperation, now: Millis): boolean {
+    const { partitions, parameters, hasAwaitedCheck } = operation
+    if (hasAwaitedCheck || !isConsumer(parameters.replicaId) || !sendsFiles(operation, partitions)) return false
+    const slices = findLongCheck(partitions, now)
+    if (slices.length === 0) return false
+    operation.hasAwaitedCheck = true
+    operation.leaveLoads()
+    checkEarly(slices, this.clock)
+      .then(() => operation.wake())
+      .catch(this.#onUnexpected)
+    return true
   }
 
   /** Responds to an unknown isolation level with an error, as Kafka does. */
@@ -376,8 +386,7 @@ export class FetchHandler {
     return bytes > 0 && isOnOlderSegment(asked, log, bound) ? parameters.minBytes : Math.min(bytes, asked.maxBytes)
   }
 
-  /** `buffers` hold the checked records of an earlier attempt. */
-  #respond(operation: FetchOperation, now: Millis, buffers: Buffer[] = []): void {
+  #respond(operation: FetchOperation, now: Millis): void {
     const { version, correlationId } = operation
     const { results, sessionId, errorCode, throttleMs } = (operation.outcome ??= this.#outcome(operation, now))
     // Old versions have no top-level error code. They need none, because only fetch sessions cause such errors.
@@ -389,65 +398,28 @@ export class FetchHandler {
       throttleMs,
     }
     const partitions = errorCode === ErrorCode.NONE ? results : []
-    const rangeBytesMin = sendsFiles(operation, partitions) ? RANGE_BYTES_MIN : Infinity
-    if (isConsumer(operation.parameters.replicaId)) {
-      for (const asked of partitions) {
-        if (this.#needsOwnBuffer(operation, asked, rangeBytesMin, now))
-          this.#readChecked(operation, asked, buffers, now)
-        if (version < EMPTY_END_FROM && isEmptyEnd(operation.parameters, asked.bytes)) asked.bytes = 0
+    const records = new ResponseRecords(this.loads, operation.parameters, this.clock, now)
+    const takesFiles = sendsFiles(operation, partitions)
+    for (const asked of partitions) {
+      try {
+        if (asked.bytes > 0 && asked.remote === null) records.prepare(asked, takesFiles)
+      } catch (error) {
+        this.#withdraw(operation, asked, error)
       }
+      if (version < EMPTY_END_FROM && isEmptyEnd(operation.parameters, asked.bytes)) asked.bytes = 0
     }
-    const response = new FetchResponseWriter(this.#options.pool, head, partitions, rangeBytesMin)
+    const response = new FetchResponseWriter(this.#options.pool, head, partitions)
     this.#options.budget.take(response.bufferBytes)
-    if (!this.#fill(operation, response, now)) {
-      this.#release(response)
-      this.#respond(operation, now, buffers)
-      return
-    }
+    records.onLaidOut()
+    const next = takesFiles && isConsumer(operation.parameters.replicaId) ? findNextSlices(partitions, now) : null
+    if (next !== null && next.length > 0) checkEarly(next, this.clock).catch(this.#onUnexpected)
+    for (const asked of partitions) asked.records = null
+
     if (operation.parameters.replicaId >= 0) {
       this.#throttle.record(partitions)
       this.#options.hooks.health.onFollowerServed(operation.parameters.replicaId, totalBytes(partitions))
     }
-    this.#sendResponse(operation, response, this.#takeLoads(partitions), buffers)
-  }
-
-  /**
-   * Whether a consumer's records must be read before the response is laid out, because only their check tells how many
-   * bytes are sent. Small records that end with a whole batch are checked inside the response instead.
-   */
-  #needsOwnBuffer({ parameters }: FetchOperation, asked: FetchPartition, rangeBytesMin: number, now: Millis): boolean {
-    const { bytes, log, location } = asked
-    if (bytes === 0 || asked.checked !== null || asked.load !== null || asked.remote !== null) return false
-    if (bytes >= rangeBytesMin) return !this.#fresh.includes(log!, location!.firstBatchOffset, now)
-    if (asked.mayBeCut || bytes > UNSPLIT_BYTES_MAX) return true
-    const mayLoseBatches = parameters.skipsEmpty && log!.config.cleanupPolicy.compact
-    return mayLoseBatches && !this.#fresh.includes(log!, location!.firstBatchOffset, now)
-  }
-
-  /** Reads a partition's records into a new entry of `buffers`, and keeps only their whole, intact batches. */
-  #readChecked(operation: FetchOperation, asked: FetchPartition, buffers: Buffer[], now: Millis): void {
-    const length = asked.bytes
-    const target = this.loads.allocate(length)
-    buffers.push(target)
-    try {
-      asked.bytes = this.#readPiece({ partition: asked, from: 0, length, target, at: 0 }, true, now)
-      if (operation.parameters.skipsEmpty) asked.bytes = dropEmptyBatches(target, asked.bytes)
-      asked.checked = target.subarray(0, asked.bytes)
-    } catch (error) {
-      this.#withdraw(operation, asked, error)
-    }
-  }
-
-  /** Reads records from memory or the page cache. Returns how many of the bytes may be sent. */
-  #readPiece({ partition, from, length, target, at }: RecordPiece, mustCheck: boolean, now: Millis): number {
-    const log = partition.log!
-    const slice = sliceLocation(partition.location!, from, length)
-    if (slice !== partition.location || !this.#ahead.take(slice, target, at)) {
-      if (log.readLastWrite(slice, target, at, now)) return length
-      const read = log.io.withoutWaiting(() => log.readInto(slice, target, at))
-      if (read !== length) throw shortRead(read, length)
-    }
-    return mustCheck ? log.countIntactBytes(slice, target, at) : length
+    this.#sendResponse(operation, response, this.#takeLoads(partitions), records)
   }
 
   /**
@@ -463,28 +435,6 @@ export class FetchHandler {
       taken.push(load)
     }
     return taken
-  }
-
-  /** Copies the records into the response. Returns false if it must be laid out again, with fewer records. */
-  #fill(operation: FetchOperation, response: FetchResponseWriter, now: Millis): boolean {
-    const mustCheck = isConsumer(operation.parameters.replicaId)
-    let isComplete = true
-    for (const piece of response.pieces) {
-      const { partition: asked, from, length, target, at } = piece
-      try {
-        if (asked.checked !== null) asked.checked.copy(target, at, from, from + length)
-        else if (asked.load !== null) asked.load.buffer!.copy(target, at, from, from + length)
-        else if (asked.remote !== null) asked.remote.copy(target, at, from, length)
-        else if (asked.bytes > 0 && this.#readPiece(piece, mustCheck, now) < length) {
-          asked.mayBeCut = true
-          isComplete = false
-        }
-      } catch (error) {
-        isComplete = false
-        this.#withdraw(operation, asked, error)
-      }
-    }
-    return isComplete
   }
 
   /** Drops a partition's records from the response after a page cache miss, damage or a disk failure. */
@@ -521,13 +471,13 @@ export class FetchHandler {
     operation: FetchOperation,
     response: FetchResponseWriter,
     loads: RecordLoad[] | null,
-    buffers: readonly Buffer[],
+    records: ResponseRecords,
   ): void {
     const isHuge = operation.reservation !== null || loads?.some(load => load.reservation !== null) === true
     const endHold = isHuge ? operation.channel.holdReservation?.() : undefined
     const release = (): void => {
       this.#release(response)
-      for (const buffer of buffers) this.loads.free(buffer)
+      records.onSent()
       if (loads !== null) for (const load of loads) this.loads.giveBack(load)
       operation.releaseReservation()
       endHold?.()
@@ -537,21 +487,10 @@ export class FetchHandler {
     this.onTime?.(this.#options.clock.now() - operation.startedAt, operation.parameters.replicaId >= 0)
     const { results } = operation.outcome!
     const isBehind = operation.parkedAt === -1 && totalBytes(results) >= CATCHING_UP_BYTES
-    if (isBehind && operation.parameters.replicaId < 0 && operation.channel.expectRequest?.() === true) {
-      if (!response.hasRanges) this.#readAhead(results, response.pieces)
-    }
-    for (const asked of results) asked.checked = null
+    if (isBehind && operation.parameters.replicaId < 0 && !response.hasRanges) operation.channel.expectRequest?.()
     if (response.hasRanges) operation.channel.responses.sendFiles!(operation.response, response.parts(), release)
     else if (operation.response !== null) operation.response.send(response.frames(), release)
     else operation.channel.responses.send(response.frames(), release)
-  }
-
-  /** Schedules a read-ahead, but only if the response holds exactly one record range, read from the page cache. */
-  #readAhead(results: readonly FetchPartition[], [piece]: readonly RecordPiece[]): void {
-    const [asked, ...others] = results.filter(({ bytes }) => bytes > 0)
-    if (asked === undefined || others.length > 0 || asked.load !== null || asked.remote !== null) return
-    const records = asked.checked ?? piece!.target.subarray(piece!.at, piece!.at + piece!.length)
-    this.#ahead.follow(asked.log!, asked.location!, records)
   }
 
   #release(response: FetchResponseWriter): void {
@@ -562,12 +501,8 @@ export class FetchHandler {
 
 /** Whether to send the large ranges of committed records from the page cache to the socket, without a copy. */
 function sendsFiles({ response, channel }: FetchOperation, partitions: readonly FetchPartition[]): boolean {
-  // Small responses are faster from the read-ahead buffer than from the file.
-  if (totalBytes(partitions) <= AHEAD_BYTES_MAX) return false
-  return (
-    partitions.some(({ bytes, isCommitted }) => bytes >= RANGE_BYTES_MIN && isCommitted) &&
-    channel.responses.takesFiles?.(response) === true
-  )
+  if (totalBytes(partitions) <= COPIED_BYTES_MAX) return false
+  return partitions.some(suitsFile) && channel.responses.takesFiles?.(response) === true
 }
 
 function withholdRecords({ parameters }: FetchOperation, asked: FetchPartition): void {

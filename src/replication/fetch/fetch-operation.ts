@@ -48,6 +48,8 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** The memory of a huge response. Whoever ends the fetch releases it. */
   reservation: Reservation | null = null
   #reservedAt: Millis = 0
+  /** Whether the fetch has waited for a long check. It does so only once, so that it always ends. */
+  hasAwaitedCheck = false
   readonly #handler: FetchHandler
   /**
    * Identifies the latest count of readable bytes (`#countAll`). Each partition stores in `countedBy` which count it
@@ -106,13 +108,15 @@ export class FetchOperation implements Parkable, LoadWaiter {
   /** Asks for the memory of a huge response. Returns the time until which to wait for it, which may have passed. */
   reserve(buffers: RequestBuffers, bytes: number, now: Millis): Millis {
     if (this.reservation === null) {
-      const wake = (): void => {
-        if (this.parkedAt !== -1) this.#finish(true)
-      }
-      this.reservation = buffers.reserve(bytes, () => this.#handler.clock.soon(wake))
+      this.reservation = buffers.reserve(bytes, () => this.#handler.clock.soon(() => this.wake()))
       this.#reservedAt = now
     }
     return this.reservation.isGranted ? now : this.#reservedAt + RESERVATION_MS_MAX
+  }
+
+  /** Ends the wait of a parked fetch. */
+  wake(): void {
+    if (this.parkedAt !== -1) this.#finish(true)
   }
 
   releaseReservation(): void {
@@ -146,7 +150,7 @@ export class FetchOperation implements Parkable, LoadWaiter {
 
   /** Called when a partition changes. Completes the fetch if it now has enough records. */
   onMoved(moved: FetchPartition): void {
-    if (this.parkedAt === -1) return
+    if (this.parkedAt === -1 || this.hasAwaitedCheck) return
     if (this.#isEnough(moved)) this.#finish(true)
   }
 

@@ -2,6 +2,7 @@ import type { DeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
+import type { FileRange } from '../../runtime/ports.js'
 import type { LeaderHint } from '../partition/leader-hint.js'
 import type { Partition } from '../partition/partition.js'
 import type { RemoteRead } from '../partition/remote-log.js'
@@ -56,10 +57,8 @@ export class FetchPartition implements WaitingFetch {
   log: PartitionLog | null = null
   /** The finished background read with the records, used instead of `location`. Valid for one event loop turn. */
   load: RecordLoad | null = null
-  /** The records, if they were read and checked before the response was laid out. Valid for one event loop turn. */
-  checked: Buffer | null = null
-  /** Whether the size limit may cut off the last batch at `location`. */
-  mayBeCut = false
+  /** The local records, from their check until the response has been laid out. */
+  records: Buffer | FileRange | null = null
   /** The finished read that holds records from the remote storage. `remoteNextOffset` is the offset after them. */
   remote: RemoteRead | null = null
   remoteNextOffset = -1
@@ -126,7 +125,6 @@ export class FetchPartition implements WaitingFetch {
     this.preferredReadReplica = -1
     this.bytes = 0
     this.load = null
-    this.checked = null
     this.remote = null
     this.isLoading = false
     this.isCommitted = false

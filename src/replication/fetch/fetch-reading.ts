@@ -2,7 +2,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { BATCH_HEADER_BYTES, sizeInBytes } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
-import { readLocation } from '#storage/log/reader.js'
+import { readLocation } from '#storage/log/reading/reader.js'
 import { hasNoRecords } from '#storage/segment/any-batch.js'
 import { deletionNotesFor } from '../partition/deletion-notes.js'
 import type { Partition } from '../partition/partition.js'
@@ -104,7 +104,6 @@ export function locateRecords(
     asked.abortedTransactions = log.abortedTransactions(asked.fetchOffset, log.offsetBehind(location))
   asked.isCommitted = isConsumer(replicaId) || endsBefore(log, location, asked.highWatermark)
   asked.bytes = location.length
-  asked.mayBeCut = location.length === limit
   asked.log = log
   return true
 }
@@ -156,12 +155,6 @@ function compareHistories(asked: FetchPartition, partition: Partition): void {
     asked.divergingEpoch = end.epoch
     asked.divergingEndOffset = end.endOffset
   }
-}
-
-/** Narrows a location to `length` bytes, starting `from` bytes after its start. */
-export function sliceLocation(location: ReadLocation, from: number, length: number): ReadLocation {
-  if (length === location.length) return location
-  return { ...location, position: location.position + from, length }
 }
 
 /** The error code for an unknown topic or partition; NONE if the partition exists. */

@@ -1,7 +1,6 @@
 import { DELETION_NOTES_BYTES, writeDeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import { writeInt16, writeInt32, writeInt64 } from '#protocol/records/batch.js'
 import { ZERO_UUID } from '#protocol/schema.js'
-import { LogFileRange } from '#storage/log/log-range.js'
 import { emptyList } from '../../base/lists.js'
 import type { BufferPool } from '../../runtime/buffer-pool.js'
 import type { FileRange } from '../../runtime/ports.js'
@@ -17,12 +16,10 @@ const FLEXIBLE_FROM = 12
 const TOPIC_IDS_FROM = 13
 const LEADER_FROM = 16
 
-/** Size of the buffers for records. A larger response has several buffers. */
+/** A larger response has several buffers. */
 const CHUNK_BYTES = 1024 * 1024
-/** Records up to this size get a single gap, so that their batches can be checked in place. */
-export const UNSPLIT_BYTES_MAX = 128 * 1024
-/** Loaded records below this size are copied into the response, which is cheaper than sending a separate buffer. */
-const LOADED_BYTES_MIN = 16 * 1024
+/** Records below this size are copied into the response, which is cheaper than sending a separate buffer. */
+export const INSERTED_BYTES_MIN = 16 * 1024
 /** Maximum size of the fields of one partition, without records and aborted transactions. */
 const PARTITION_BYTES = 80
 const ABORTED_BYTES = 17
@@ -46,29 +43,15 @@ export interface FetchResponseHead {
   readonly throttleMs: number
 }
 
-/** A range of records that the caller reads into a buffer. */
-export interface RecordPiece {
-  readonly partition: FetchPartition
-  /** The position of this range within the partition's records, in bytes. */
-  readonly from: number
-  readonly length: number
-  readonly target: Buffer
-  readonly at: number
-}
-
 /**
- * Encodes a Fetch response into one or more buffers (`chunks`), leaving gaps for the records:
+ * Encodes a Fetch response into one or more buffers (`chunks`). Small records are copied into them. Large ones are
+ * inserted between the fields, and are sent from their own buffer or their file:
  *
- *   chunk 0  [size|header|..|topic|partition|......records......]
- *   chunk 1  [..records..|partition|..records..|tagged fields]
- *
- * `pieces` lists the gaps. The caller reads the records straight into them, so each record is copied only once. Large
- * ranges of records get no gap and are not copied at all. They are sent from the buffer that already holds them, or
- * from their file if they have at least `rangeBytesMin` bytes. `parts()` returns everything in sending order.
+ *   chunk  [size|header|topic|partition|small records|partition|   |partition|   |tagged fields]
+ *   inserts                                                      buffer        file range
  */
 export class FetchResponseWriter {
   readonly chunks: Buffer[] = []
-  readonly pieces: RecordPiece[] = []
   /** Size of all buffers, for the memory budget. */
   bufferBytes = 0
   hasRanges = false
@@ -77,21 +60,14 @@ export class FetchResponseWriter {
   #at = 0
   #leftBytes: number
   readonly #ends: number[] = []
-  readonly #rangeBytesMin: number
   #loans: Loans | null
   /** Records that are sent from their own buffer or file, each with its insertion point in `chunks`. */
   readonly #inserts: { readonly records: Buffer | FileRange; readonly chunk: Buffer; readonly at: number }[] = []
 
-  constructor(
-    pool: BufferPool,
-    head: FetchResponseHead,
-    partitions: readonly FetchPartition[],
-    rangeBytesMin = Infinity,
-  ) {
+  constructor(pool: BufferPool, head: FetchResponseHead, partitions: readonly FetchPartition[]) {
     this.#pool = pool
-    this.#rangeBytesMin = rangeBytesMin
     this.#loans = borrow(partitions)
-    this.#leftBytes = bytesMax(partitions, head, rangeBytesMin, this.#loans)
+    this.#leftBytes = bytesMax(partitions, head, this.#loans)
     this.#chunk = this.#take(0)
     this.#write(head, partitions)
   }
@@ -217,7 +193,7 @@ export class FetchResponseWriter {
       at += 4
     }
     this.#at = writeCount(this.#chunk, at, partition.bytes, flexible)
-    this.#reserveRecords(partition)
+    this.#writeRecords(partition)
     if (flexible) this.#writeTags(partition, version)
   }
 
@@ -237,29 +213,21 @@ export class FetchResponseWriter {
     }
   }
 
-  /** Reserves space for the records, in as many buffers as they need. */
-  #reserveRecords(partition: FetchPartition): void {
-    const loan = this.#loans?.get(partition)
-    if (loan !== undefined) {
-      for (const records of loan.slices) this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
+  #writeRecords(partition: FetchPartition): void {
+    const { records, remote, bytes } = partition
+    if (bytes === 0) return
+    if (isInserted(partition, this.#loans)) {
+      for (const each of this.#loans?.get(partition)?.slices ?? [records!]) {
+        this.#inserts.push({ records: each, chunk: this.#chunk, at: this.#at })
+        this.hasRanges ||= !(each instanceof Uint8Array)
+      }
       return
     }
-    if (isInserted(partition, this.#rangeBytesMin, null)) {
-      const { checked, load, log, location, bytes } = partition
-      const records = checked ?? load?.buffer?.subarray(0, bytes) ?? new LogFileRange(log!, location!)
-      this.#inserts.push({ records, chunk: this.#chunk, at: this.#at })
-      this.hasRanges ||= load === null && checked === null
-      return
-    }
-    if (partition.bytes <= UNSPLIT_BYTES_MAX) this.#need(partition.bytes)
-    for (let from = 0; from < partition.bytes;) {
-      if (this.#at === this.#chunk.length) this.#need(1)
-      const length = Math.min(partition.bytes - from, this.#chunk.length - this.#at)
-      this.pieces.push({ partition, from, length, target: this.#chunk, at: this.#at })
-      this.#at += length
-      from += length
-      this.#leftBytes -= length
-    }
+    const at = this.#need(bytes)
+    if (remote === null) this.#chunk.set(records as Buffer, at)
+    else remote.copy(this.#chunk, at, 0, bytes)
+    this.#at += bytes
+    this.#leftBytes -= bytes
   }
 
   #writeTags(partition: FetchPartition, version: number): void {
@@ -321,7 +289,7 @@ function borrow(partitions: readonly FetchPartition[]): Loans | null {
   let loans: Loans | null = null
   for (const partition of partitions) {
     const { remote, bytes } = partition
-    if (remote === null || bytes < LOADED_BYTES_MIN) continue
+    if (remote === null || bytes < INSERTED_BYTES_MIN) continue
     const loan = remote.request.partition.remote.lend(remote, bytes)
     if (loan === null) continue
     loans ??= new Map()
@@ -330,19 +298,14 @@ function borrow(partitions: readonly FetchPartition[]): Loans | null {
   return loans
 }
 
-function isInserted(partition: FetchPartition, rangeBytesMin: number, loans: Loans | null): boolean {
-  const { bytes, checked, load, remote } = partition
+function isInserted(partition: FetchPartition, loans: Loans | null): boolean {
+  const { bytes, records, remote } = partition
   if (remote !== null) return loans?.has(partition) === true
-  return load === null && checked === null ? partition.isCommitted && bytes >= rangeBytesMin : bytes >= LOADED_BYTES_MIN
+  return bytes >= INSERTED_BYTES_MIN || (bytes > 0 && !(records instanceof Uint8Array))
 }
 
 /** Computes an upper bound for the buffer space that the response needs. */
-function bytesMax(
-  partitions: readonly FetchPartition[],
-  head: FetchResponseHead,
-  rangeBytesMin: number,
-  loans: Loans | null,
-): number {
+function bytesMax(partitions: readonly FetchPartition[], head: FetchResponseHead, loans: Loans | null): number {
   let bytes = FRAME_BYTES + VARINT_BYTES_MAX
   for (let i = 0; i < partitions.length; i++) {
     const partition = partitions[i]!
@@ -351,7 +314,7 @@ function bytesMax(
     }
     bytes += PARTITION_BYTES + (partition.abortedTransactions?.length ?? 0) * ABORTED_BYTES
     if (partition.deletionNotes !== null) bytes += DELETION_NOTES_BYTES
-    if (!isInserted(partition, rangeBytesMin, loans)) bytes += partition.bytes
+    if (!isInserted(partition, loans)) bytes += partition.bytes
   }
   const endpoints = encodeHints(partitions, head.version)
   return endpoints === null ? bytes : bytes + endpoints.length + VARINT_BYTES_MAX

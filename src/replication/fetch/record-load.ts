@@ -1,10 +1,9 @@
 import { sizeInBytes } from '#protocol/records/batch.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { ReadLocation } from '#storage/log/log-types.js'
-import { isOutdated, readLocation } from '#storage/log/reader.js'
-import { LogError } from '#storage/log-error.js'
+import { isOutdated, readLocation, shortRead } from '#storage/log/reading/reader.js'
 import type { AbortedTransaction } from '#storage/segment/aborted-index.js'
-import { completeSizeAt, lastOffsetAt } from '#storage/segment/any-batch.js'
+import { wholeBytesOf } from '#storage/segment/any-batch.js'
 import type { Millis } from '../../runtime/ports.js'
 import type { Reservation } from '../../runtime/request-buffers.js'
 import type { Partition } from '../partition/partition.js'
@@ -153,20 +152,6 @@ export class RecordLoad {
     if (this.bytes <= limit) return this.bytes
     const firstBytes = Math.min(this.bytes, sizeInBytes(this.buffer!, 0))
     if (firstBytes > limit) return minOneBatch ? firstBytes : 0
-    return isConsumer(this.request.parameters.replicaId) ? wholeBatches(this.buffer!, 0, limit).bytes : limit
+    return isConsumer(this.request.parameters.replicaId) ? wholeBytesOf(this.buffer!, limit) : limit
   }
-}
-
-/** Returns the size of the whole batches at the start of `buffer[start, end)`, and the offset after them. */
-export function wholeBatches(buffer: Buffer, start: number, end: number): { bytes: number; nextOffset: number } {
-  let nextOffset = -1
-  let at = start
-  for (let size = 0; (size = completeSizeAt(buffer, at, end - at)) > 0; at += size) {
-    nextOffset = lastOffsetAt(buffer, at) + 1
-  }
-  return { bytes: at - start, nextOffset }
-}
-
-export function shortRead(read: number, wanted: number): LogError {
-  return new LogError('KAFKA_STORAGE_ERROR', `read ${read} bytes instead of ${wanted}`)
 }

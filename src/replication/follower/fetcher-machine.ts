@@ -1,7 +1,7 @@
 import { ErrorCode } from '#protocol/errors.js'
 import type { DeletionNotes } from '#protocol/ottla/deletion-notes-tag.js'
 import type { EpochEnd } from '#storage/log/log-types.js'
-import type { LocalBeginning } from '#storage/log/tiering-types.js'
+import type { LocalBeginning } from '#storage/log/tiering/tiering-types.js'
 import { BackOff, backOffMs, doubling } from '../../base/back-off.js'
 import type { Machine } from '../../runtime/machine.js'
 import type { Millis } from '../../runtime/ports.js'

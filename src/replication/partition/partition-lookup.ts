@@ -1,5 +1,5 @@
 import type { PartitionLog } from '#storage/log/log.js'
-import { lookUp } from '#storage/log/unblocked-read.js'
+import { lookUp } from '#storage/log/reading/unblocked-read.js'
 import { apiError } from '../replication-error.js'
 import type { Partition } from './partition.js'
 import type { WaitingFetch } from './waiting-requests.js'

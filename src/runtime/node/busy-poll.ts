@@ -50,11 +50,6 @@ export class RequestPace {
   /** Records that a response was sent. Returns whether the next request will probably arrive immediately. */
   answered(now: Millis): boolean {
     this.#answeredAt = now
-    return this.isQuick
-  }
-
-  /** Whether the peer usually sends its next request at once. */
-  get isQuick(): boolean {
     return this.#quick >= QUICK_MIN
   }
 

@@ -40,9 +40,8 @@ const WINDOWS_ALONE_MAX = 4
 /** Write callbacks that have already run are removed from their queue in batches of this size. */
 const DONES_COMPACTED = 256
 
-/** From this size on, a response's first WAKING_BYTES are sent separately, to wake the peer early. */
-const WAKING_BYTES_MIN = 16 * 1024
-const WAKING_BYTES = 512
+/** A smaller chunk is written to the socket's descriptor. */
+const DIRECT_BYTES_MAX = 16 * 1024
 /** Node.js takes smaller buffers from a shared one. */
 const JOINED_BYTES_MAX = 4096
 
@@ -397,7 +396,7 @@ class NodeConnection implements Connection {
     this.#written++
     this.#dones.push(done)
     if (chunks.length === 1) {
-      socket.write(sent > 0 ? chunks[0]!.subarray(sent) : this.#wake(chunks[0]!), this.#onWritten)
+      socket.write(sent > 0 ? chunks[0]!.subarray(sent) : chunks[0]!, this.#onWritten)
     } else {
       socket.cork()
       const last = chunks.length - 1
@@ -425,7 +424,7 @@ class NodeConnection implements Connection {
    * the stream of Node.js, which creates a request object and a tick for each write.
    */
   #writeDirectly(chunk: Uint8Array): number {
-    if (!WRITES_DIRECTLY || chunk.length >= WAKING_BYTES_MIN) return 0
+    if (!WRITES_DIRECTLY || chunk.length >= DIRECT_BYTES_MAX) return 0
     const descriptor = this.#idleDescriptor()
     try {
       return descriptor < 0 ? 0 : writeSync(descriptor, chunk, 0, chunk.length)
@@ -450,8 +449,6 @@ class NodeConnection implements Connection {
     this.#files ??= new FileSender(this.#socket, loadLinuxCalls()!, () => this.#onFilesSent())
     this.#files.add(parts, done)
     if (this.bytesWaiting > 0) this.#wantsDrain = true
-    else if (this.#expects) this.#expectRequest()
-    this.#expects = false
   }
 
   #onFilesSent(): void {
@@ -459,16 +456,8 @@ class NodeConnection implements Connection {
     this.#reportDrain()
   }
 
-  expectRequest(): boolean {
+  expectRequest(): void {
     this.#expects = true
-    return this.#pace?.isQuick ?? false
-  }
-
-  /** Sends a large response's first bytes early, so the peer wakes up while we copy the rest. Returns the rest. */
-  #wake(chunk: Uint8Array): Uint8Array {
-    if (!this.#expects || chunk.length < WAKING_BYTES_MIN || this.#pace?.isQuick !== true) return chunk
-    this.#socket.write(chunk.subarray(0, WAKING_BYTES))
-    return chunk.subarray(WAKING_BYTES)
   }
 
   #expectRequest(): void {

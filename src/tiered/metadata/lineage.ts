@@ -7,7 +7,7 @@
  *                    |-- shared --|
  */
 
-import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epochs/epoch-history.js'
 import { bisect } from '../../base/lists.js'
 import type { Lineage, RemoteSegment } from '../remote-segment.js'
 

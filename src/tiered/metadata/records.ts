@@ -9,7 +9,7 @@ import {
 import { Reader } from '#protocol/reader.js'
 import { copyBytes } from '#protocol/records/reader.js'
 import { Writer } from '#protocol/writer.js'
-import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epochs/epoch-history.js'
 import { murmur2 } from '../../base/hashes.js'
 import { type RemoteSegment, SegmentState, type TieredPartitionId } from '../remote-segment.js'
 

@@ -1,5 +1,5 @@
 /** The `.rsm-manifest` format of Aiven's plugin. Do not add fields: the plugin rejects unknown ones. */
-import type { SegmentIndexes } from '#storage/log/tiering-types.js'
+import type { SegmentIndexes } from '#storage/log/tiering/tiering-types.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import type { RemoteSegment } from '../remote-segment.js'
 import { damaged } from './damage.js'

@@ -7,7 +7,7 @@
  *   span          |--------------|
  */
 
-import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epochs/epoch-history.js'
 import { bisect } from '../../base/lists.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import { lookUpIn } from '../../replication/partition/partition-lookup.js'

@@ -1,6 +1,6 @@
 import { nextAbove } from '#protocol/records/long.js'
 import type { TimestampOffset } from '#storage/log/log-types.js'
-import { findInBatch } from '#storage/log/time-lookup.js'
+import { findInBatch } from '#storage/log/reading/time-lookup.js'
 import { leaderEpochAt, maxTimestampAt } from '#storage/segment/any-batch.js'
 import { offsetBeforeTime } from '../objects/indexes.js'
 import { BatchCursor } from './batch-cursor.js'

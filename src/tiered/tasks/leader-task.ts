@@ -1,7 +1,7 @@
 import { AssertionError } from 'node:assert'
 import { prepareUpload } from '#storage/integrity/upload.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import type { ClosedSegment } from '#storage/log/tiering-types.js'
+import type { ClosedSegment } from '#storage/log/tiering/tiering-types.js'
 import { batches, sum, unique } from '../../base/lists.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import type { Millis } from '../../runtime/ports.js'

@@ -1,4 +1,4 @@
-import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epochs/epoch-history.js'
 import type { PartitionLog } from '#storage/log/log.js'
 import type { Partition } from '../../replication/partition/partition.js'
 import { epochsBetween } from '../metadata/lineage.js'

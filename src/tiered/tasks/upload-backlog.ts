@@ -1,4 +1,4 @@
-import type { ClosedSegment, LogTiering } from '#storage/log/tiering-types.js'
+import type { ClosedSegment, LogTiering } from '#storage/log/tiering/tiering-types.js'
 import type { Millis } from '../../runtime/ports.js'
 
 /** Tracks a partition's closed segments that are not uploaded yet, and how long they have been waiting. */

@@ -2,8 +2,8 @@ import { readIfPresent } from '../../disk.js'
 import { deletedSuffix, offsetName, snapshotSuffix } from '../../file-names.js'
 import type { ProducerState } from '../../producers/producer-state.js'
 import { checksumOfSnapshot, decodeSnapshot, encodeSnapshot } from '../../producers/snapshot.js'
+import type { ListedSnapshot } from '../integrity-checkpoint/record-format.js'
 import type { LogState } from '../log-state.js'
-import type { ListedSnapshot } from '../record/record-format.js'
 
 /** Manages a log's producer snapshot files, and tracks which of them are synced. */
 export class SnapshotFiles {

@@ -4,7 +4,7 @@ import { readPositionFile, SYNCED_NAME } from '#src/raft/history/history-files.j
 import { formatPartitionMetadata } from '#storage/checkpoints/checkpoint.js'
 import { parentOf } from '#storage/durable-directory.js'
 import { offsetOfName, partitionMetadataName } from '#storage/file-names.js'
-import { integrityName } from '#storage/log/record/record-format.js'
+import { integrityName } from '#storage/log/integrity-checkpoint/record-format.js'
 import { identify } from '../checkers/ancestry.js'
 import { Violation } from '../checkers/history.js'
 import { type LogFile, type LoggedBatch, type NodeLog, splitPartition } from '../checkers/logs.js'
@@ -142,10 +142,10 @@ export class DamageChecker {
 
   /**
    * Whether the content is a closed segment of a partition's only replica with exactly one wrong bit. The integrity
-   * record must list the segment, and the run must not damage that record. Otherwise the bit would pass for a torn write
-   * after a crash, as in Kafka. If the checksums still match, the record must have the segment's digest too, or nothing
-   * would tell the wrong base offset or leader epoch from a right one. A tiered log without room for the repair uploads
-   * the wrong bit, because its disk would fill up otherwise.
+   * record must list the segment, and the run must not damage that record. Otherwise the bit would pass for a torn
+   * write after a crash, as in Kafka. If the checksums still match, the record must have the segment's digest too, or
+   * nothing would tell the wrong base offset or leader epoch from a right one. A tiered log without room for the repair
+   * uploads the wrong bit, because its disk would fill up otherwise.
    */
   #isMendable(node: SimNode, file: LogFile, content: Buffer): boolean {
     const { truth, plan } = this.#world

@@ -111,9 +111,9 @@ export const DAMAGE_MUTANTS: readonly Mutant[] = [
     seed: 7,
     nodes: 1,
     sync: true,
-    file: 'storage/log/read-check.js',
-    find: ' || (checksCrc && !isIntactAt(buffer, at))',
-    put: '',
+    file: 'storage/log/reading/read-check.js',
+    find: '!haveValidCrcs(buffer, start, start + batches.bytes)',
+    put: 'false',
     breaks: 'no damaged batch is served',
   },
   {

@@ -36,7 +36,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: serves a record before its frame',
-    file: 'storage/log/log-journal.js',
+    file: 'storage/log/writing/log-journal.js',
     find: 'if (this.#add(journaled, position, end))',
     put: 'if (this.#add(journaled, position, end) && (this.#written = done))',
     io: 'adaptive',
@@ -44,7 +44,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'journal: writes a synced append on the event loop',
-    file: 'storage/log/appender.js',
+    file: 'storage/log/writing/appender.js',
     find: '(!syncsEveryWrite)',
     put: '(true)',
     io: 'adaptive',
@@ -71,7 +71,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'journal: keeps the entries of a truncated segment',
     seed: 3,
-    file: 'storage/log/log-journal.js',
+    file: 'storage/log/writing/log-journal.js',
     find: 'segment.beforeRewrite(() => this.#release(journaled));',
     put: '',
     nodes: 3,
@@ -132,7 +132,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'journal: keeps the entries of a deleted log',
     seed: 5,
-    file: 'storage/log/log-journal.js',
+    file: 'storage/log/writing/log-journal.js',
     find: 'environment.io.whenWritten(place.path).then(settle, () => { });',
     put: '',
     nodes: 3,
@@ -143,7 +143,7 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     ...POWER,
     name: 'forgets a failed sync',
-    file: 'storage/log/log-loader.js',
+    file: 'storage/log/recovery/log-loader.js',
     find: 'rewriteUnsynced(state, durableEnd);',
     put: ';',
     focus: ['--faults', 'power after a failed sync', ...PLAIN],

@@ -6,6 +6,7 @@ import { Produce } from '#protocol/messages/produce.js'
 import { batchPositions, lastOffset } from '#protocol/records/batch.js'
 import type { Partition } from '#src/replication/partition/partition.js'
 import type { Connection } from '#src/runtime/ports.js'
+import { readLocation } from '#storage/log/reading/reader.js'
 import type { WireClient } from '../../support/wire-client.js'
 import {
   batchOf,
@@ -510,29 +511,6 @@ test('a negative size is an error only for the first partition with records', as
   assert.deepEqual(batchesOf(second!.records), [3])
 })
 
-test('a consumer that fetches again at once gets records that were read ahead', async () => {
-  const { broker, client, clock, dial } = await settingWithTopic()
-  for (let i = 0; i < 60; i++) produceTo(client, batchOf([`${i} `.padEnd(5000, 'x')]))
-  const quick = dial()
-  quick.transport.isQuick = true
-  const { log } = broker.replicas.partitionOf('t', 0)
-  const readInto = log.readInto.bind(log)
-  let reads = 0
-  log.readInto = (...args) => {
-    reads++
-    return readInto(...args)
-  }
-  for (let offset = 0; offset < 60;) {
-    const wanted = [{ offset, maxBytes: 40_000 }]
-    reads = 0
-    const [answer] = fetchFrom(quick, wanted)
-    assert.equal(reads, offset === 0 ? 1 : 0, `at ${offset}`)
-    assert.deepEqual(answer, fetchFrom(client, wanted)[0])
-    offset = batchesOf(answer!.records).at(-1)!
-    await clock.settle()
-  }
-})
-
 /** Lets the connection take ranges of files. Returns the sizes of the ranges that it gets. */
 function takeFiles({ transport }: WireClient): number[] {
   const sizes: number[] = []
@@ -545,7 +523,7 @@ function takeFiles({ transport }: WireClient): number[] {
   return sizes
 }
 
-test("large, fresh slices of a consumer's response are sent from their files, with the same bytes", async () => {
+test("large slices of a consumer's response are sent from their files, with the same bytes", async () => {
   const { broker, client, dial, clock } = await settingWithTopic(3)
   const batches = [140_000, 10, 50_000].map(bytes => batchOf(['x'.repeat(bytes)]))
   const produceAll = () => batches.map((batch, partition) => produceTo(client, batch, { partition }))
@@ -559,7 +537,7 @@ test("large, fresh slices of a consumer's response are sent from their files, wi
     return directSizes.splice(0)
   }
   produceAll()
-  assert.deepEqual(await fetchDirectly(0), [], 'records of unknown age are checked')
+  assert.deepEqual(await fetchDirectly(0), [batches[0]!.length, batches[2]!.length])
 
   waiting.send(Fetch, 12, fetchRequest([{ offset: 1 }], { maxWaitMs: 500 }))
   produceAll()
@@ -569,10 +547,56 @@ test("large, fresh slices of a consumer's response are sent from their files, wi
   assert.equal(fetchFrom(waiting, [{ partition: 1 }]).length, 1, 'the connection continues')
   for (const version of [4, 12])
     assert.deepEqual(await fetchDirectly(1, version), [batches[0]!.length, batches[2]!.length])
-
-  await clock.advance(501)
-  assert.deepEqual(await fetchDirectly(1), [], 'older records are checked')
   assert.equal(broker.budget.used, 0)
+})
+
+/** Returns a consumer that takes files, and a log of 60 batches of 100 kB whose checks are counted. */
+async function catchingUp() {
+  const setting = await settingWithTopic()
+  const { broker, client, clock } = setting
+  const batch = batchOf(['x'.repeat(100_000)])
+  for (let count = 0; count < 60; count++) produceTo(client, batch)
+  const sizes = takeFiles(client)
+  const { log } = broker.replicas.partitionOf('t', 0)
+  /** The number of batches from `offset` on that are fresh. */
+  const countFresh = (offset: number): number => {
+    const location = readLocation()
+    log.locate(offset, Infinity, 60, true, location)
+    return log.fresh.bytesOf(location, clock.now()) / batch.length
+  }
+  const send = (offset: number, count: number) =>
+    client.send(Fetch, 12, fetchRequest([{ offset, maxBytes: count * batch.length }], { maxBytes: 50_000_000 }))
+  const receive = async () => {
+    await clock.settle()
+    return batchesOf(answersOf(client.receive(Fetch, 12))[0]!.records).length
+  }
+  return { ...setting, sizes, countFresh, send, receive }
+}
+
+test('a long check lets other work run, and its response has all records', async () => {
+  const { broker, clock, sizes, countFresh, send, receive } = await catchingUp()
+  const seen = new Set<number>()
+  const watch = () => {
+    seen.add(countFresh(0))
+    if (sizes.length === 0) clock.soon(watch)
+  }
+  clock.soon(watch)
+  send(0, 60)
+  assert.equal(await receive(), 60)
+  assert.deepEqual([...seen], [0, 10, 20, 31, 41, 52, 60])
+  assert.equal(broker.budget.used, 0)
+})
+
+test('the next records are checked ahead for a consumer that keeps fetching, but not for a slow one', async () => {
+  const { clock, countFresh, send, receive } = await catchingUp()
+  const fetchAndCountAhead = async (offset: number) => {
+    send(offset, 5)
+    assert.equal(await receive(), 5)
+    return countFresh(offset + 5)
+  }
+  assert.deepEqual([await fetchAndCountAhead(0), await fetchAndCountAhead(5), await fetchAndCountAhead(10)], [0, 5, 5])
+  await clock.advance(501)
+  assert.equal(await fetchAndCountAhead(15), 0)
 })
 
 test('records are copied behind a response that has not been sent', async () => {

@@ -172,8 +172,8 @@ test('a base offset that is lowered to before the log start offset is found', as
 
 for (const { field, position, bit, fault } of [
   { field: 'records', position: 70, bit: 0x80, fault: 'checksum' },
-  { field: 'length', position: 8, bit: 0x80, fault: 'size or format' },
-  { field: 'magic byte', position: 16, bit: 0x40, fault: 'size or format' },
+  { field: 'length', position: 8, bit: 0x80, fault: 'length' },
+  { field: 'magic byte', position: 16, bit: 0x40, fault: 'length' },
 ]) {
   test(`a flipped bit in the ${field} of a batch ends the trusted batches`, async () => {
     const leader = leaderOf(0, 10, 20)

@@ -4,7 +4,7 @@ import { ANSWER_TAG, type AnswerFields } from '#protocol/ottla/peer-tag.js'
 import { compareRange } from '#src/repair/compare.js'
 import type { SourceParts } from '#src/repair/sources.js'
 import type { Partition } from '#src/replication/partition/partition.js'
-import { IntegrityRecord } from '#storage/log/record/record.js'
+import { IntegrityRecord } from '#storage/log/integrity-checkpoint/record.js'
 
 const same = { kind: 'intact', nextOffset: 8, digest: 1, offsetCount: 4 }
 

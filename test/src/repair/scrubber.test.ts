@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Examiner } from '#src/repair/examiner.js'
-import { formatRecord, type RecordContent, readRecord } from '#storage/log/record/record-format.js'
+import { formatRecord, type RecordContent, readRecord } from '#storage/log/integrity-checkpoint/record-format.js'
 import { LogError } from '#storage/log-error.js'
 import { overwrite } from '../../storage/integrity/support.js'
 import { batchOf } from '../../storage/support.js'

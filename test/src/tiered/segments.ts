@@ -1,6 +1,6 @@
 import { PartitionSegments } from '#src/tiered/metadata/partition-segments.js'
 import { type Lineage, type RemoteSegment, SegmentState } from '#src/tiered/remote-segment.js'
-import type { EpochEntry } from '#storage/log/epoch-history.js'
+import type { EpochEntry } from '#storage/log/epochs/epoch-history.js'
 
 export const ORDERS = { topic: 'orders', topicId: 'lZ6vvmajTWKDBUTV6SQAtQ', partition: 0 }
 

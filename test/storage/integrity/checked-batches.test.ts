@@ -80,7 +80,7 @@ test('a checked read loads the leader epochs, if nobody has needed them yet', as
   const edit = (disk: SimDisk) => flip(disk, fileOf(4, '.log'), 3 * BATCH_BYTES + 15)
   const { log } = await reopen(await filled(), edit, { mode: 'queued' })
   assert.equal(log.areEpochsLoaded, false)
-  await assert.rejects(async () => readChecked(log, 7, 1000), /its leader epoch 1 does not fit the log/)
+  await assert.rejects(async () => readChecked(log, 7, 1000), /it has a wrong leader epoch/)
 })
 
 test('a checked read fails if the leader epochs cannot be loaded', async t => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { planDamagedCopy } from '#storage/log/damaged-copy.js'
+import { planDamagedCopy } from '#storage/log/tiering/damaged-copy.js'
 import type { Damage } from '#storage/segment/damage.js'
 import type { ScannedBatch } from '#storage/segment/header-scan.js'
 import { batchOf } from '../support.js'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkFolder } from '#storage/integrity/offline-check.js'
-import { formatRecord } from '#storage/log/record/record-format.js'
+import { formatRecord } from '#storage/log/integrity-checkpoint/record-format.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf, folder } from '../log/support.js'
 import { batchOf } from '../support.js'

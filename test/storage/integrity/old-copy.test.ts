@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { skipLostEnd } from '#storage/integrity/lost-files.js'
-import { formatRecord } from '#storage/log/record/record-format.js'
+import { formatRecord } from '#storage/log/integrity-checkpoint/record-format.js'
 import type { SimDisk } from '../../support/disks/sim-disk.js'
 import { fileOf } from '../log/support.js'
 import { startMs } from '../support.js'

@@ -5,7 +5,7 @@ import { planCompaction } from '#storage/compaction/compaction-plan.js'
 import { OffsetMap } from '#storage/compaction/offset-map.js'
 import type { IoMode } from '#storage/directory-io.js'
 import type { PartitionLog } from '#storage/log/log.js'
-import { readLocation } from '#storage/log/reader.js'
+import { readLocation } from '#storage/log/reading/reader.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
 import { append, batchOf, marker, names, put, type Rig, restarted, rig, startMs } from '../support.js'
 

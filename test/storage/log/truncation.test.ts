@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PartitionLog } from '#storage/log/log.js'
-import { readLocation } from '#storage/log/reader.js'
+import { readLocation } from '#storage/log/reading/reader.js'
 import { checkLog } from '../check.js'
 import { append, batchOf, marker, names, put, records, restarted, rig, startMs, values } from '../support.js'
 import { tiered } from '../tiered-support.js'

@@ -25,8 +25,6 @@ export class FakeTransport implements Connection {
   isEnded = false
   /** The peer does not read. */
   isStuck = false
-  /** The peer has recently sent each request right after the response. */
-  isQuick = false
   readonly #waiting: { readonly chunks: readonly Uint8Array[]; readonly done: (() => void) | undefined }[] = []
   readonly #shared = Buffer.alloc(262_144)
   #wantsDrain = false
@@ -74,10 +72,6 @@ export class FakeTransport implements Connection {
     this.#waiting.push({ chunks, done })
     this.#wantsDrain = true
     return false
-  }
-
-  expectRequest(): boolean {
-    return this.isQuick
   }
 
   /** The peer reads everything that was sent. */

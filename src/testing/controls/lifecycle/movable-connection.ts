@@ -63,8 +63,8 @@ export class MovableConnection implements Connection {
     return this.#inner.write(chunks, done)
   }
 
-  expectRequest(): boolean {
-    return this.#inner.expectRequest?.() ?? false
+  expectRequest(): void {
+    this.#inner.expectRequest?.()
   }
 
   get bytesWaiting(): number {

@@ -25,6 +25,7 @@ function randomPartition(random: SeededRandom, version: number, bytesMax: number
   each.lastStableOffset = random.pick(OFFSETS)
   each.logStartOffset = random.pick(OFFSETS)
   each.bytes = random.pick([0, 0, 1, random.below(bytesMax + 1)])
+  each.records = recordsOf(each)
   if (random.below(3) === 0) {
     each.abortedTransactions = Array.from({ length: random.below(4) }, () => {
       const firstOffset = random.below(1e9)
@@ -46,13 +47,6 @@ function randomPartition(random: SeededRandom, version: number, bytesMax: number
   return each
 }
 
-/** Writes the records of each partition: bytes that depend on the partition and the position. */
-function fill(written: FetchResponseWriter): void {
-  for (const { partition, from, length, target, at } of written.pieces) {
-    for (let i = 0; i < length; i++) target[at + i] = (partition.index * 31 + from + i) & 0xff
-  }
-}
-
 function recordsOf(partition: FetchPartition): Buffer {
   const records = Buffer.alloc(partition.bytes)
   for (let i = 0; i < records.length; i++) records[i] = (partition.index * 31 + i) & 0xff
@@ -69,7 +63,6 @@ test('the generic codec reads every version, with records in any number of buffe
     const partitions = Array.from({ length: random.below(8) }, () => randomPartition(random, version, bytesMax))
     const head = { ...HEAD, version, errorCode: random.pick([0, 70]), sessionId: random.below(1e9) }
     const written = new FetchResponseWriter(pool, head, partitions)
-    fill(written)
     const frame = Buffer.concat(written.frames())
     assert.equal(frame.readInt32BE(0), frame.length - 4, `seed ${seed}`)
     const { correlationId, response } = decodeResponse(Fetch, version, frame.subarray(4))
@@ -131,10 +124,15 @@ test('only adjacent partitions of a topic are grouped', () => {
   )
 })
 
-test('a response of one megabyte needs one buffer', () => {
-  const one = new FetchPartition('x'.repeat(249), ZERO_UUID, 0, undefined)
-  one.bytes = 1_048_576
-  const written = new FetchResponseWriter(new BufferPool(), HEAD, [one])
-  assert.equal(written.chunks.length, 1)
-  assert.equal(written.pieces.length, 1)
+test('large records are not copied, and many small ones take several buffers', () => {
+  const layOut = (count: number, bytes: number) => {
+    const partitions = Array.from({ length: count }, (_, index) => new FetchPartition('t', ZERO_UUID, index, undefined))
+    for (const each of partitions) each.records = recordsOf(Object.assign(each, { bytes }))
+    const written = new FetchResponseWriter(new BufferPool(), HEAD, partitions)
+    const { response } = decodeResponse(Fetch, 12, Buffer.concat(written.frames()).subarray(4))
+    assert.ok(response.responses[0]!.partitions.every(({ records }, i) => recordsOf(partitions[i]!).equals(records!)))
+    return { buffers: written.chunks.length, isInserted: written.frames().includes(partitions[0]!.records as Buffer) }
+  }
+  assert.deepEqual(layOut(3, 1_000_000), { buffers: 1, isInserted: true })
+  assert.deepEqual(layOut(300, 10_000), { buffers: 3, isInserted: false })
 })

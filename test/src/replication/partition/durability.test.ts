@@ -54,6 +54,19 @@ for (const [name, { options, method }] of Object.entries(steps)) {
     assert.deepEqual(state(), [2, 'reached', 'reached'])
   })
 
+  test(`a record that waits only for its ${name} counts as slow, unless the disk has stalled`, async () => {
+    const { replica, partition, held } = await leader()
+    assert.equal(partition.durability.awaitsOwnDisk, false)
+    replica.produce()
+    assert.equal(partition.durability.awaitsOwnDisk, true)
+    const { health } = replica.host.hooks
+    replica.host.hooks.health = { ...health, isStalled: () => true }
+    assert.equal(partition.durability.awaitsOwnDisk, false)
+    replica.host.hooks.health = health
+    await held[0]!()
+    assert.equal(partition.durability.awaitsOwnDisk, false)
+  })
+
   test(`all batches of a turn share one ${name}, and a turn without batches starts none`, async () => {
     const { replica, partition, held } = await leader()
     replica.gather()

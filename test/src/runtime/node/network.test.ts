@@ -87,50 +87,6 @@ for (const sharedBuffer of [true, false]) {
     await ends.close()
   })
 
-  test(`a quick peer gets the start of a large response first, ${how}`, async t => {
-    // No time passes, so the peer is quick.
-    const ends = await accepted(createNodeNetwork({ sharedBuffer, now: () => 5 }))
-    const write = t.mock.method(net.Socket.prototype, 'write')
-    const answer = Buffer.alloc(65_536, 'abcdefg')
-    const dones: number[] = []
-    const sent: { isQuick: boolean; lengths: number[] }[] = []
-    ends.server.start({
-      onData: () => {
-        const isQuick = ends.server.expectRequest!()
-        const number = sent.length
-        write.mock.resetCalls()
-        ends.server.write([answer], () => dones.push(number))
-        const lengths = write.mock.calls.map(call => (call.arguments[0] as Buffer).length)
-        sent.push({ isQuick, lengths })
-        return true
-      },
-      onDrain: () => {},
-      onClose: () => {},
-    })
-    const received: Buffer[] = []
-    let bytes = 0
-    const over = new Promise<void>(resolve => {
-      ends.client.on('data', chunk => {
-        received.push(chunk as Buffer)
-        bytes += (chunk as Buffer).length
-        if (bytes === 20 * answer.length) resolve()
-        else if (bytes % answer.length === 0) ends.client.write('?')
-      })
-    })
-    ends.client.write('?')
-    await over
-    assert.equal(sent[7]!.isQuick, false)
-    // Only where reads are aimed is it known when a request came.
-    assert.equal(sent.at(-1)!.isQuick, sharedBuffer)
-    for (const { isQuick, lengths } of sent) assert.deepEqual(lengths, isQuick ? [512, 65_024] : [65_536])
-    assert.deepEqual(
-      dones,
-      Array.from({ length: 20 }, (_, i) => i),
-    )
-    assert.ok(Buffer.concat(received).equals(Buffer.concat(new Array<Buffer>(20).fill(answer))))
-    await ends.close()
-  })
-
   test(`a peer that does not read makes write return false, and drain comes when all is taken, ${how}`, async () => {
     const ends = await accepted(createNodeNetwork({ sharedBuffer }))
     const recorder = new Recorder()

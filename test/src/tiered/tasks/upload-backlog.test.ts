@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dueSegments } from '#src/tiered/tasks/upload-backlog.js'
-import type { LogTiering } from '#storage/log/tiering-types.js'
+import type { LogTiering } from '#storage/log/tiering/tiering-types.js'
 
 /** How many of three segments of 100 bytes are due at time 1000. The active one has 50 bytes. */
 function countDue(change: Partial<LogTiering>, times = [100, 500, 900]): number {
