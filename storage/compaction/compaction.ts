@@ -8,14 +8,8 @@ import { txnIndexSuffix } from '../file-names.js'
 import type { PartitionLog } from '../log/log.js'
 import type { LogState } from '../log/log-state.js'
 import type { AbortedTransaction } from '../segment/aborted-index.js'
-import {
-  baseOffsetAt,
-  completeSizeAt,
-  HEADER_BYTES_MAX,
-  isIntactAt,
-  lastOffsetAt,
-  leaderEpochAt,
-} from '../segment/any-batch.js'
+import { completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from '../segment/any-batch.js'
+import { isDamaged, judgeBatch, placeFrom } from '../segment/batch-rule.js'
 import { DamageError } from '../segment/damage.js'
 import { digestBatch } from '../segment/digest.js'
 import { RELATIVE_OFFSET_MAX, type Segment } from '../segment/segment.js'
@@ -422,17 +416,13 @@ class Compaction {
   ): Promise<boolean> {
     const { size: end, digest: expectedDigest } = segment
     const isWhole = position === 0
-    const endOffset = this.#state.endOffsetOf(segment)
-    let nextOffset = segment.baseOffset
     let digest = 0
     // Without a digest, only the epoch history can show a damaged leader epoch before the new segment vouches for it.
     const { integrity } = this.#state
     const epochs =
       integrity.isEnabled && expectedDigest === null ? await this.#read([], () => this.#state.epochs) : null
-    const hasOtherEpoch = (at: number): boolean => {
-      const epoch = nextOffset > integrity.gapsBelow ? (epochs?.epochOf(nextOffset - 1) ?? -1) : -1
-      return epoch >= 0 && epoch !== leaderEpochAt(this.#buffer, at)
-    }
+    const epochOf = (offset: number): number => (offset < integrity.gapsBelow ? -1 : (epochs?.epochOf(offset) ?? -1))
+    const place = placeFrom(segment.baseOffset, { endOffset: this.#state.endOffsetOf(segment), epochOf })
 
     while (position < end) {
       const wanted = Math.min(this.#buffer.length, end - position)
@@ -453,10 +443,10 @@ class Compaction {
           break
         }
 
-        const isInOrder = baseOffsetAt(this.#buffer, at) >= nextOffset
-        nextOffset = lastOffsetAt(this.#buffer, at) + 1
-        const isIntact = isInOrder && nextOffset <= endOffset && isIntactAt(this.#buffer, at)
-        if (!isIntact || hasOtherEpoch(at)) throw this.#uncleanable(segment, position + at)
+        // A batch after a gap needs no confirmation: if the next one contradicts it, that ends the compaction.
+        if (isDamaged(judgeBatch(this.#buffer, at, place, at + left, length)))
+          throw this.#uncleanable(segment, position + at)
+        place.nextOffset = lastOffsetAt(this.#buffer, at) + 1
         digest = digestBatch(digest, this.#buffer, at)
 
         if (this.#work.count(0)) await this.#work.pause()

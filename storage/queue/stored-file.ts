@@ -208,11 +208,11 @@ export class StoredFile {
 
   /** Reads from the written part of the file, stopping at the first uncached byte. */
   readCached(target: Uint8Array, offset: number, length: number, position: number): number {
-    if (this.#copyBlock(target, offset, length, position)) return length
+    // Prefer the page cache to an older block, because a check must see the pages that `sendfile` will send.
     const file = this.cachedFile
-    if (file === null) return 0
-    const count = file.readCached?.(target, offset, length, position) ?? -1
-    if (count !== -1) return count
+    const count = file === null ? 0 : (file.readCached?.(target, offset, length, position) ?? -1)
+    if (count === length || this.#copyBlock(target, offset, length, position)) return length
+    if (file === null || count !== -1) return count
     return this.#isRecent(position) ? file.readInto(target, offset, length, position) : 0
   }
 

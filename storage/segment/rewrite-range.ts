@@ -1,6 +1,7 @@
 import { done, type FileCalls, type FileSteps } from '../file-job.js'
 import { systemError } from '../queue/queue-context.js'
-import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from './any-batch.js'
+import { completeSizeAt, HEADER_BYTES_MAX, lastOffsetAt } from './any-batch.js'
+import { isDamaged, judgeBatch, placeFrom } from './batch-rule.js'
 
 const CHUNK_BYTES = 4 * 1024 * 1024
 
@@ -33,7 +34,7 @@ export function* rewriteRange(calls: FileCalls, path: string, range: WrittenRang
       while (offset !== undefined && bytes < count && (count === end - position || bytes + HEADER_BYTES_MAX <= count)) {
         size = completeSizeAt(buffer, bytes, end - position - bytes)
         if (bytes + size > count) break
-        if (size === 0 || !isIntactAt(buffer, bytes) || baseOffsetAt(buffer, bytes) < offset)
+        if (isDamaged(judgeBatch(buffer, bytes, placeFrom(offset), end - position, count)))
           throw lostError(path, position + bytes)
         offset = lastOffsetAt(buffer, bytes) + 1
         bytes += size

@@ -8,6 +8,7 @@ import {
   leaderEpochAt,
   mayReach,
 } from '#storage/segment/any-batch.js'
+import { judgeBatch, placeFrom } from '#storage/segment/batch-rule.js'
 import { StoreFailure } from '../../object-store/object-store.js'
 import { epochAt } from '../metadata/lineage.js'
 import { damaged } from '../objects/damage.js'
@@ -124,18 +125,14 @@ export class BatchCursor {
 
   /**
    * Checks the whole current batch, which must be held. Throws StoreFailure.
-   *
-   * The checksum omits the base offset and the leader epoch. A raised base offset looks like a gap, but overlaps the
-   * next batch. A wrong epoch is corrected in memory from the segment's metadata, because no repair changes an object.
+   * A wrong leader epoch is corrected in memory from the segment's metadata, because no repair changes an object.
    */
   check(): void {
-    const { position, size, lastOffset, checkedBytes } = this
+    const { position, lastOffset, checkedBytes } = this
     const { log, segment } = this.of
     const bytes = this.held!.slice(position, checkedBytes)
-    if (!isIntactAt(bytes, 0)) throw damaged(log.name, `the checksum of the batch at position ${position} is wrong`)
-    if (checkedBytes >= size + LOG_OVERHEAD_BYTES && baseOffsetAt(bytes, size) <= lastOffset) {
-      throw damaged(log.name, `the batch at position ${position} overlaps the next one`)
-    }
+    const verdict = judgeBatch(bytes, 0, placeFrom(this.#offsetMin), log.size - position)
+    if (verdict !== 'intact') throw damaged(log.name, `the batch at position ${position} has a ${verdict}`)
 
     const epoch = epochAt(segment.epochs, lastOffset)
     if (epoch < 0 || magic(bytes, 0) !== CURRENT_MAGIC || leaderEpochAt(bytes, 0) === epoch) return

@@ -1,3 +1,4 @@
+import { HEADER_BYTES_MAX } from '../../segment/any-batch.js'
 import type { PartitionLog } from '../log.js'
 import type { ReadLocation } from '../log-types.js'
 import { checkSlice, damageAt } from './read-check.js'
@@ -58,11 +59,13 @@ export class LogFileRange {
       const part = this.#part(start, Math.min(Math.max(length, neededBytes), left))
       const bytes = await this.#read(part)
       const found = await this.#log.readWithoutBlocking(() => checkSlice(this.#log.state, part, bytes, 0, start === 0))
-      if (found.bytes === 0 && found.neededBytes > left) throw damageAt(part, found.verdict)
+      // A damaged length must not make us read the rest of the segment.
+      const bytesMax = Math.min(left, Math.max(this.length, this.#log.config.maxMessageBytes) + HEADER_BYTES_MAX)
+      if (found.bytes === 0 && found.neededBytes > bytesMax) throw damageAt(part, found.verdict)
       this.#checkedBytes += found.bytes
       this.#nextOffset = found.nextOffset
       if (this.#checkedBytes > from) return bytes.subarray(from - start, Math.min(found.bytes, this.length - start))
-      neededBytes = Math.min(found.neededBytes, left)
+      neededBytes = found.bytes === 0 ? found.neededBytes : 0
     }
   }
 

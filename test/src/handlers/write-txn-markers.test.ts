@@ -214,6 +214,18 @@ test('the response arrives before the coordinator gives up', async () => {
   assert.deepEqual(resultsOf(client), ['7: t-0 REQUEST_TIMED_OUT'])
 })
 
+test("a marker waits longer if it only waits for the leader's own disk", async t => {
+  const { cluster, clock, client } = await beginCluster(1, 30_000)
+  cluster.network.cut('node-1', 'node-3')
+  t.mock.getter(cluster.replica(1, 't').durability, 'awaitsOwnDisk', () => true)
+  client.send(WriteTxnMarkers, 2, { markers: [marker(7, 't-0')] })
+  await clock.advance(5000)
+  assert.equal(client.receiveFrame(), null)
+  cluster.change('t', 0, { isr: [1, 2] })
+  await clock.advance(100)
+  assert.deepEqual(resultsOf(client), ['7: t-0 NONE'])
+})
+
 /** Sends a marker, which times out, and resends it. Only node 2 has the first one, and no follower the second. */
 async function resendMarker() {
   const setting = await beginCluster(1, 30_000)

@@ -4,6 +4,7 @@ import { setImmediate as settle } from 'node:timers/promises'
 import type { File } from '#storage/disk.js'
 import { BLOCK_BYTES } from '#storage/journal/frame.js'
 import { SimDisk } from '../../support/disks/sim-disk.js'
+import { isPending } from '../log/support.js'
 import { put, startMs, values } from '../support.js'
 import { acknowledge, JOURNAL, journalRig, PART_BYTES, range, segmentPath } from './support.js'
 
@@ -41,6 +42,21 @@ for (const mode of ['inline', 'adaptive'] as const) {
     assert.deepEqual(await acknowledgeTogether('b', 'c'), { reads: 2, syncs: [`sync ${JOURNAL}`] })
     read.mock.mockImplementation(() => assert.fail('EIO'))
     assert.deepEqual(await acknowledgeTogether('d', 'e'), { reads: 3, syncs: [`sync ${segmentPath()}`] })
+  })
+}
+
+for (const event of ['the checkpoint advances', 'the journal stops']) {
+  test(`entries that wait for the checkpoint go on when ${event}`, async () => {
+    const { journal } = journalRig().log().state.environment
+    const users = range(20).map(() => ({ syncInBackground: () => {} }))
+    const key = Buffer.from('key')
+    while (journal.whenRoom(key, 1) === null)
+      await Promise.all(users.map(user => journal.add(user, key, 0, 1, () => true)))
+    const room = journal.whenRoom(key, 1)
+    assert.equal(await isPending(room), true)
+    if (event === 'the journal stops') journal.stop(new Error('stopped'))
+    else for (const user of users) journal.settle(user, Infinity)
+    assert.equal(await isPending(room), false)
   })
 }
 

@@ -223,6 +223,23 @@ test('a truncation keeps the loaded bytes before it, and none after it', async (
   assert.equal(await io.read(read), 'abcxyz')
 })
 
+test('a read prefers the page cache to a block that was loaded earlier', async () => {
+  const disk = new SimDisk('posix')
+  disk.makeDirectory('/data/a')
+  disk.writeFile('/data/a/log', bytes('old'))
+  let cached = ''
+  const open = disk.open.bind(disk)
+  disk.open = (...call) => Object.assign(open(...call), { readCached: (target: Buffer) => target.write(cached) })
+  const { io } = queueOn(disk)
+  const file = await io.read(() => io.disk.open('/data/a/log'))
+  const read = () => file.read(0, 3).toString()
+  assert.equal(await io.read(read), 'old')
+  cached = 'n'
+  assert.equal(io.withoutWaiting(read), 'old')
+  cached = 'new'
+  assert.equal(io.withoutWaiting(read), 'new')
+})
+
 test('a truncation drops a loaded block that lies wholly after it', async () => {
   const disk = new SimDisk('posix')
   disk.makeDirectory('/data/a')

@@ -194,6 +194,16 @@ test('with any sizes, gaps and limits, a check and a late read end exactly befor
   }
 })
 
+test('a late read does not follow a damaged length into the rest of the segment', async t => {
+  const made = filled(Array.from({ length: 100 }, (_, offset) => batchAt(offset)))
+  const range = new LogFileRange(made.log, slice(made.log, 0, 4 * SIZE), () => false)
+  flip(made.disk, FILE, SIZE + 9, 0x40)
+  const read = t.mock.method(made.log, 'readIntoAsync')
+  const { bytes, error } = await readLate(range, 0)
+  assert.deepEqual([bytes.length, (error as Error).name], [SIZE, 'DamageError'])
+  assert.equal(Math.max(...read.mock.calls.map(call => call.arguments[0].length)), SIZE)
+})
+
 test("a consumer's range uses the page cache only while it is fresh", () => {
   const { log } = filled()
   const { file } = log.state.active
