@@ -9,7 +9,7 @@ import { type Figure, type Measurable, perCpu, rate, runLoad, type Work } from '
  * Works that resemble real traffic: JSON events with a key, about 270 bytes per record, in batches of the Java client.
  */
 export const WIDE_PARTITIONS = 100
-/** The fetches go round this much data, 2 MiB per partition. It is larger than the caches of the processor. */
+/** A pass reads this much data, 2 MiB per partition. It is larger than the caches of the processor. */
 const FETCHED_MIB = 200
 
 export const recordsPerCpuSecond: Figure = {
@@ -52,7 +52,7 @@ function batchesOf(codec: string, records: number): Work {
 const wideFetch: Work = {
   name: `events: fetch ${WIDE_PARTITIONS} partitions, 256 KiB each`,
   topic: 'wide-fill',
-  args: ['fetch-all', '--fetch-max', String(256 * 1024)],
+  args: ['catch-up', '--fetch-max', String(256 * 1024), '--mib', String(FETCHED_MIB - WIDE_PARTITIONS / 4)],
   figures: [perCpu, rate],
   async prepare(load, broker) {
     writeBatches(load, 'none-60')

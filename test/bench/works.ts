@@ -154,10 +154,11 @@ export async function measure(
   const loopBefore = work.measuresLoop ? readLoopSeconds(broker) : null
   const results: LoadResult[] = []
   const end = performance.now() + seconds * 1000
+  const isPass = args[0] === 'fetch' || args[0] === 'catch-up'
   do {
-    if (args[0] === 'fetch') await untilStale()
+    if (isPass) await untilStale()
     results.push(await runFor(seconds))
-  } while (args[0] === 'fetch' && performance.now() < end)
+  } while (isPass && performance.now() < end)
   const all = combine(results)
   const cpuSeconds = broker.pid === undefined ? Math.max(broker.cpuSeconds() - before, 0.01) : all.cpu_s
   return { ...all, cpuSeconds, ...(loopBefore === null ? {} : { loopSeconds: readLoopSeconds(broker) - loopBefore }) }

@@ -88,7 +88,8 @@ export class FreshRanges {
     const end = slice.position + slice.length
     const last = this.#find(slice, end - 1, now)
     if (last?.to !== end || this.#find(slice, slice.position - 1, now) === undefined) return null
-    const length = Math.min(Math.max(maxBytes, last.neededBytes), slice.segment!.size - end)
+    // Include the next header, which spares a later fetch its search.
+    const length = Math.min(Math.max(maxBytes, last.neededBytes) + HEADER_BYTES_MAX, slice.segment!.size - end)
     if (length === 0 || last.neededBytes > BUFFER_BYTES) return null
     this.#reader.keepFollowing()
     return { ...slice, position: end, length, firstBatchOffset: last.nextOffset }
@@ -108,9 +109,8 @@ export class FreshRanges {
     const guessedBytes = CHUNK_BYTES - (CHUNK_BYTES % Math.min(this.#batchBytes, CHUNK_BYTES))
     const { segment, truncations } = slice
     const from = slice.position + bytes
-    const wantedBytes = Math.min(slice.length - bytes, Math.max(guessedBytes, neededBytes))
-    // Read the next header too. It confirms a gap, and spares the next fetch its search.
-    const length = Math.min(wantedBytes + HEADER_BYTES_MAX, segment!.size - from, BUFFER_BYTES)
+    // Stay within the slice, because only that is known to be cached. The next header may have to confirm a gap.
+    const length = Math.min(slice.length - bytes, Math.max(guessedBytes, neededBytes) + HEADER_BYTES_MAX, BUFFER_BYTES)
     const chunk = { segment, truncations, position: from, length, firstBatchOffset }
     shared ??= Buffer.allocUnsafeSlow(BUFFER_BYTES)
     this.#reader.readWhole(chunk, shared)

@@ -9,11 +9,11 @@ export type Budget = readonly [work: Work, mode: 'default' | 'queued' | 'synced'
 
 /**
  * The most that one request may cost. The kernel copies a produced byte twice: from the socket, and to the file. The
- * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the probes
- * of the directory, of which a slow machine has more per request.
+ * checksum of a batch of 4 KiB or more copies it once in memory, into WebAssembly. The budgets leave room for the
+ * probes of the directory, of which a slow machine has more per request.
  *
- * A consumer's records are checked in a copy. So the kernel copies them twice too, and their checksum once more. Only
- * large, fresh records go from the file to the socket.
+ * The kernel copies a consumer's records for their check, and their checksum copies them once more. Large ranges then
+ * go from the file to the socket. Small ones are copied to it.
  *
  * Only the mode `synced` syncs. There, the kernel copies a batch once more, into the journal, and 100 partitions share
  * one hand-over. Each batch is copied into the write queue, so that the event loop need not write it. From there it is
@@ -36,9 +36,9 @@ export const budgets: readonly Budget[] = [
   ['produce and tail fetch 1 MiB',       'default',    20,        0.8,       2100,       1900],
   ['refetch 8 x 16 KiB, start cached',   'default',    30,          1,        400,        230],
   ['refetch 8 x 16 KiB, all cached',     'default',    30,          1,        400,        230],
-  ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,       4400,       2900],
-  ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,       4400,       2900],
-  ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,       4400,       2900],
+  ['catch-up 8 x 256 KiB, all cached',   'default',    55,          1,       2700,       2900],
+  ['catch-up 8 x 256 KiB, start cached', 'default',    60,          2,       2700,       2900],
+  ['catch-up 8 x 256 KiB, cold',         'default',   100,          9,       2700,       2900],
   ['produce 16 KiB',                     'synced',     10,        1.8,         80,         70],
   ['produce 1 MiB',                      'synced',     35,         13,       2100,       2500],
   ['produce 100 x 2 KiB',                'synced',    150,         10,        660,       1000],

@@ -6,6 +6,7 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import type { Peer } from '#src/peers/peer.js'
+import { FRESH_MS } from '#storage/log/reading/fresh-ranges.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import { freePort } from '../../harness/ports.js'
 import { connectTo } from '../../support/cluster-client.js'
@@ -101,7 +102,7 @@ async function countCatchUp(broker: CountedBroker, cachedBytes: number): Promise
   let behind = range(topics.old.numPartitions).map(partition => {
     return { partition, fetchOffset: 0, partitionMaxBytes: OLD.fetchBytes }
   })
-  await pause(FORGET_MS)
+  await pause(FRESH_MS + FORGET_MS)
   for (const { partition } of behind) {
     cacheOnlyStart(join(broker.data, `old-${partition}`, '00000000000000000000.log'), cachedBytes)
   }

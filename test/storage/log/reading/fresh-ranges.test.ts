@@ -73,6 +73,10 @@ test('a slice ends within a batch only if that batch is fresh', () => {
   assert.deepEqual(check(made, 0, 0, 2.5 * SIZE), { bytes: 2.5 * SIZE, readBytes: 0 })
 })
 
+test('a check reads nothing beyond its slice, which may not be cached', () => {
+  assert.deepEqual(check(filled(), 0, 0, 2 * SIZE), { bytes: 2 * SIZE, readBytes: 2 * SIZE })
+})
+
 test('batches that were appended since a recent fetch need no check', () => {
   const made = filled()
   check(made, 11, 0)
@@ -142,7 +146,7 @@ test('the next slice is known only for a reader that comes from a fresh range, a
     return next && { offset: next.firstBatchOffset, position: next.position, length: next.length }
   }
   assert.equal(after(0, 0), null)
-  assert.deepEqual(after(2, 0), { offset: 4, position: 4 * SIZE, length: 3 * SIZE })
+  assert.deepEqual(after(2, 0), { offset: 4, position: 4 * SIZE, length: 3 * SIZE + 61 })
   assert.equal(after(4, FRESH_MS + 1), null)
   after(6, FRESH_MS + 1)
   assert.deepEqual(after(8, FRESH_MS + 1), { offset: 10, position: 10 * SIZE, length: 2 * SIZE })
