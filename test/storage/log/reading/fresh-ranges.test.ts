@@ -131,6 +131,7 @@ test('a slice with an empty batch is not sent from its file to a reader that ski
   await compactFully(made.log)
   assert.equal(check(made, 0, 0, Infinity, true).bytes, 0)
   assert.deepEqual(check(made, 0, 0), { bytes: slice(made.log, 0).length, readBytes: 0 })
+  assert.equal(check(filled(), 0, 0, Infinity, true).bytes, 12 * SIZE)
 })
 
 test('a batch of 1 MiB is checked in the shared buffer, and a larger one is left to the caller', () => {
@@ -151,6 +152,18 @@ test('the next slice is known only for a reader that comes from a fresh range, a
   after(6, FRESH_MS + 1)
   assert.deepEqual(after(8, FRESH_MS + 1), { offset: 10, position: 10 * SIZE, length: 2 * SIZE })
   assert.equal(after(10, FRESH_MS + 1), null)
+})
+
+test('a reader that follows another one needs no next slice, and the first one finds its next batch without a read', t => {
+  const made = filled(Array.from({ length: 40 }, (_, offset) => batchAt(offset)))
+  const { log } = made
+  check(made, 0, 0, SIZE)
+  check(made, 1, 0, 1.5 * SIZE)
+  const next = log.fresh.sliceAfter(slice(log, 1, SIZE), 4 * SIZE, 0)!
+  log.fresh.check(next, 0, false)
+  const read = t.mock.method(log.state.active.file, 'readInto')
+  assert.deepEqual([slice(log, 2).position, read.mock.callCount()], [2 * SIZE, 0])
+  assert.equal(log.fresh.sliceAfter(slice(log, 2, SIZE), SIZE, 0), null)
 })
 
 /** Reads a consumer's range like a socket that takes `sentBytes` while it is fresh. Stops at the first error. */

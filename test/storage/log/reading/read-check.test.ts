@@ -102,6 +102,21 @@ test('the only replica serves a batch with the right leader epoch, once it knows
   assert.equal(consume(log, 0, 1000).length, 5)
   await examineAll(log)
   assert.deepEqual(consume(log, 0, 1000), intact)
+
+  for (const offset of [6, 4]) {
+    flip(disk, fileOf(4, '.log'), (offset - 4) * BATCH_BYTES + 15)
+    assert.equal(consume(log, 0, 1000).length, offset, 'the examination excuses no other batch')
+  }
+})
+
+test('each batch is compared with its own leader epoch', async () => {
+  const batches = [0, 1, 2].map(offset => batchOf({ baseOffset: offset, partitionLeaderEpoch: offset }))
+  const { log, disk } = await copied(batches)
+  assert.deepEqual(consume(log, 0, 1000), batches)
+  flip(disk, fileOf(0, '.log'), 15, 1)
+  const location = readLocation()
+  log.locate(0, 1000, 3, true, location)
+  assert.throws(() => log.countIntactBytes(location, log.read(0, 1000, 3, true)!.buffer, 0), /has a wrong leader epoch/)
 })
 
 test('a run of unexpected leader epochs, as old versions of Kafka wrote, is served after an examination', async () => {
