@@ -5,15 +5,24 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { encodeRequest } from '#protocol/frame.js'
+import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { Fetch } from '#protocol/messages/fetch.js'
 import { Produce } from '#protocol/messages/produce.js'
+import { createBroker } from '#src/broker/create-broker.js'
+import { embeddedProfile } from '#src/config/profiles.js'
+import { singleNodeOptions } from '#src/config/single-node.js'
+import { embeddedPorts } from '#src/testing/node-ports.js'
 import { startBroker } from '#src/testing/start-broker.js'
 import { FRESH_MS } from '#storage/log/reading/fresh-ranges.js'
+import { LogFileRange } from '#storage/log/reading/log-range.js'
 import { loadLinuxCalls } from '#storage/system/node-linux-calls.js'
 import { batchOfSize } from '../../storage/log/support.js'
 import { clientTls, peerFor } from '../../support/cluster-client.js'
+import { newTopic } from '../../support/fixtures/new-topics.js'
+import { keepingLogger } from '../../support/quiet-logger.js'
 import { scratchFolder } from '../../support/system/scratch-folder.js'
 import { waitFor } from '../../support/wait.js'
+import { validConfig } from '../config/recorded.js'
 
 const SIZE = 50_000
 /** The position of each field in a batch. */
@@ -34,14 +43,33 @@ const FIELDS = {
   value: SIZE - 100,
 }
 
+const OPTIONS = { 'log.repair.enable': 'false', 'log.flush.interval.messages': '1000000' }
+
+async function startWithTls(t: TestContext, dataDirectory: string) {
+  const kafka = await startBroker({ dataDirectory, tls: true, options: OPTIONS })
+  const choices = { security: { tls: await clientTls(kafka.ca!), mechanism: null } }
+  const address = kafka.brokers[0]!
+  return { port: 0, dial: () => peerFor(t, address, choices), close: () => kafka.close() }
+}
+
+/** Does not use `startBroker`, whose connections take no files. */
+async function startPlain(t: TestContext, dataDirectory: string) {
+  const listeners = 'PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0'
+  const profile = { ...embeddedProfile, listeners, 'log.dirs': dataDirectory }
+  const config = validConfig(singleNodeOptions(new Map(Object.entries(OPTIONS)), profile))
+  const broker = createBroker(config, { ...embeddedPorts(true), logger: keepingLogger() })
+  await broker.start()
+  const { port } = broker.listeners.find(({ kind }) => kind === 'broker')!
+  return { port, dial: () => peerFor(t, port), close: () => broker.stop() }
+}
+
 /** Starts a broker whose topic `t` has `batches` in each partition. */
 async function brokerWith(t: TestContext, partitions: number, batches: number, tls = false) {
   const dataDirectory = scratchFolder(t)
-  const options = { 'log.repair.enable': false, 'log.scrub.bytes.per.second': 0, 'log.flush.interval.messages': 1e9 }
-  const kafka = await startBroker({ dataDirectory, tls, options, topics: { t: { partitions } } })
-  const security = tls ? { security: { tls: await clientTls(kafka.ca!), mechanism: null } } : {}
-  const dial = () => peerFor(t, kafka.brokers[0]!, security)
+  const { port, dial, close } = await (tls ? startWithTls : startPlain)(t, dataDirectory)
+  const send = t.mock.method(LogFileRange.prototype, 'send')
   const producer = await dial()
+  await producer.send(CreateTopics, 7, { topics: [newTopic('t', partitions, 1)], timeoutMs: 30_000 })
   const indexes = Array.from({ length: partitions }, (_, index) => index)
   const partitionData = indexes.map(index => ({ index, records: batchOfSize(SIZE, { timestamp: Date.now() }) }))
   for (let count = 0; count < batches; count++)
@@ -51,7 +79,8 @@ async function brokerWith(t: TestContext, partitions: number, batches: number, t
     return { replicaId: -1, maxWaitMs: 5000, minBytes: 1, topics: [{ topic: 't', partitions: wanted }] }
   }
   const fileOf = (partition: number) => join(dataDirectory, `t-${partition}`, `${'0'.repeat(20)}.log`)
-  return { kafka, dial, request, fileOf, [Symbol.asyncDispose]: () => kafka.close() }
+  const expectFilesSent = () => assert.equal(send.mock.callCount() > 0, !tls && loadLinuxCalls() !== null)
+  return { port, dial, request, fileOf, expectFilesSent, [Symbol.asyncDispose]: close }
 }
 
 /** Waits until nothing that was written or checked before is fresh. */
@@ -92,6 +121,7 @@ for (const tls of [false, true]) {
         }
         const files = positions.map((_, partition) => readFileSync(broker.fileOf(partition)))
         await expectBatches(peers[0]!, 6, files)
+        broker.expectFilesSent()
 
         await untilStale()
         for (const [partition, position] of positions.entries())
@@ -102,29 +132,30 @@ for (const tls of [false, true]) {
   }
 }
 
-test('a consumer that reads its response slowly does not get a batch that goes bad meanwhile', async t => {
-  const batches = 320
-  await using broker = await brokerWith(t, 1, batches)
-  const [host, port] = broker.kafka.brokers[0]!.split(':')
-  const socket = connect(Number(port), host).on('error', () => {})
-  t.after(() => socket.destroy())
-  socket.write(
-    Buffer.concat(encodeRequest(Fetch, { version: 12, correlationId: 1, clientId: 'slow' }, broker.request(0))),
-  )
-  await new Promise(resolve => socket.once('readable', resolve))
-  await untilStale()
-  const path = broker.fileOf(0)
-  flipBit(path, (batches - 1) * SIZE + FIELDS.value, true)
-  const damaged = readFileSync(path).subarray(-SIZE)
+for (const isCold of [false, true])
+  test(`a slow consumer does not get a batch that goes bad during its response: ${isCold ? 'cold' : 'cached'}`, async t => {
+    const batches = 320
+    await using broker = await brokerWith(t, 1, batches)
+    const socket = connect(broker.port, '127.0.0.1').on('error', () => {})
+    t.after(() => socket.destroy())
+    socket.write(
+      Buffer.concat(encodeRequest(Fetch, { version: 12, correlationId: 1, clientId: 'slow' }, broker.request(0))),
+    )
+    await new Promise(resolve => socket.once('readable', resolve))
+    broker.expectFilesSent()
+    await untilStale()
+    const path = broker.fileOf(0)
+    flipBit(path, (batches - 1) * SIZE + FIELDS.value, isCold)
+    const damaged = readFileSync(path).subarray(-SIZE)
 
-  // The connection closes before the batch, unless the response had a copy of the intact one.
-  const chunks: Buffer[] = []
-  let bytes = 0
-  for await (const chunk of socket) {
-    chunks.push(chunk)
-    if ((bytes += chunk.length) >= chunks[0]!.readInt32BE(0) + 4) break
-  }
-  const received = Buffer.concat(chunks)
-  assert.ok(received.length > (batches - 1) * SIZE, 'all intact batches arrive')
-  assert.ok(!received.includes(damaged))
-})
+    // The connection closes before the batch, unless the response had a copy of the intact one.
+    const chunks: Buffer[] = []
+    let bytes = 0
+    for await (const chunk of socket) {
+      chunks.push(chunk)
+      if ((bytes += chunk.length) >= chunks[0]!.readInt32BE(0) + 4) break
+    }
+    const received = Buffer.concat(chunks)
+    assert.ok(received.length > (batches - 1) * SIZE, 'all intact batches arrive')
+    assert.ok(!received.includes(damaged))
+  })
