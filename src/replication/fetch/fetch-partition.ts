@@ -65,10 +65,10 @@ export class FetchPartition implements WaitingFetch {
   /** True if the records come from the remote storage, or the fetch waits for a background read of this log. */
   isLoading = false
   /**
-   * Whether the records are at `location` and are all committed. Only such records are sent from their file: a socket
-   * refers to the file's pages, which a truncation could overwrite.
+   * Whether the records are at `location`, and no election is expected to truncate them. Only such records are sent
+   * from their file: a socket refers to the file's pages, which a truncation would overwrite after their check.
    */
-  isCommitted = false
+  isFinal = false
   /** The fetch offset whose records were found to be cold while there was no room to load them; otherwise -1. */
   coldOffset = -1
   /** True if the fetch offset is not validated yet, because the log's epochs and producer state are not loaded. */
@@ -127,7 +127,7 @@ export class FetchPartition implements WaitingFetch {
     this.load = null
     this.remote = null
     this.isLoading = false
-    this.isCommitted = false
+    this.isFinal = false
     this.isUnchecked = false
     this.boundOffset = -1
   }

@@ -180,7 +180,7 @@ export class FetchPass {
     if (load !== undefined) this.#discard(load)
     // Do not search again for cold records that still cannot be loaded. A catch-up has many such partitions.
     else if (asked.coldOffset === asked.fetchOffset && !this.#hasRoomToLoad(log)) return
-    const locate = (): boolean => locateRecords(asked, log, this.#parameters, limit, minOneBatch)
+    const locate = (): boolean => locateRecords(asked, partition, this.#parameters, limit, minOneBatch)
     if (++this.#locates > LOCATES_MAX) this.#load(asked, partition, true)
     else if (!readIfCached(log, locate)) this.#load(asked, partition, load?.isPrefetched === true)
   }

@@ -85,7 +85,7 @@ export function readOffsets(asked: FetchPartition, partition: Partition, paramet
  */
 export function locateRecords(
   asked: FetchPartition,
-  log: PartitionLog,
+  { log, config, replicas }: Partition,
   { isReadCommitted, replicaId, skipsEmpty }: FetchParameters,
   limit: number,
   minOneBatch: boolean,
@@ -102,7 +102,10 @@ export function locateRecords(
   // larger than the records in each response.
   if (isReadCommitted)
     asked.abortedTransactions = log.abortedTransactions(asked.fetchOffset, log.offsetBehind(location))
-  asked.isCommitted = isConsumer(replicaId) || endsBefore(log, location, asked.highWatermark)
+  // An unclean election truncates committed records too. A follower would notice changed bytes, but a consumer may not.
+  asked.isFinal = isConsumer(replicaId)
+    ? config.uncleanLeaderElectionEnable !== true || replicas.length === 1
+    : endsBefore(log, location, asked.highWatermark)
   asked.bytes = location.length
   asked.log = log
   return true

@@ -12,8 +12,8 @@ const RANGE_BYTES_MIN = 32 * 1024
 const SHARED_BYTES = 64 * 1024
 
 /** Whether a partition's records can be sent from their file, if the connection takes files. */
-export function suitsFile({ bytes, isCommitted }: FetchPartition): boolean {
-  return isCommitted && bytes >= RANGE_BYTES_MIN
+export function suitsFile({ bytes, isFinal }: FetchPartition): boolean {
+  return isFinal && bytes >= RANGE_BYTES_MIN
 }
 
 /**

@@ -599,6 +599,21 @@ test('the next records are checked ahead for a consumer that keeps fetching, but
   assert.equal(await fetchAndCountAhead(15), 0)
 })
 
+test('a consumer gets a copy of records that an automatic unclean election could overwrite in its socket', async t => {
+  for (const replicas of [[1, 2], [1]]) {
+    const { broker, client, clock } = await settingWithTopic(1, { replicas, isr: [1] })
+    const partition = broker.replicas.partitionOf('t', 0)
+    const config = { ...partition.config, uncleanLeaderElectionEnable: true }
+    t.mock.getter(partition, 'config', () => config)
+    const sizes = takeFiles(client)
+    produceTo(client, batchOf(['x'.repeat(140_000)]), { acks: 1 })
+    client.send(Fetch, 12, fetchRequest([{}]))
+    await clock.settle()
+    assert.ok(answersOf(client.receive(Fetch, 12))[0]!.records.length > 140_000)
+    assert.equal(sizes.length, replicas.length === 1 ? 1 : 0)
+  }
+})
+
 test('records are copied behind a response that has not been sent', async () => {
   const { client, clock } = await settingWithTopic(1, { replicas: [1, 2], isr: [1] })
   const sizes = takeFiles(client)
