@@ -26,10 +26,12 @@ export function finishReplay(
     ? 'the journal lacks earlier records'
     : 'another program has changed this directory since Ottla crashed'
   const reason = `only the journal had them after a crash, but ${cause}`
-  for (const { folder, topicId, startOffset, endOffset, content } of replay.unplaced) {
+  for (const { folder, topicId, startOffset, endOffset, ranges } of replay.unplaced) {
     const { topic, partition } = parseFolderName(folder)!
     const manifest = { topic, partition, topicId, startOffset, endOffset, kind: 'loss', reason, timeMs } as const
-    setAside.add(path, manifest, [{ name: offsetName(startOffset) + logSuffix, content }])
+    setAside.add(path, manifest, [
+      { name: offsetName(startOffset) + logSuffix, source: { path: `${path}/${journalName}`, ranges } },
+    ])
   }
   if (replay.unplaced.length > 0) {
     const text = `Some records of the journal were not written back into their logs, because ${cause}`

@@ -12,6 +12,15 @@ export interface Run {
   readonly entries: number[]
 }
 
+/** Yields the ranges of the journal that have a run, without its first `skipped` bytes. */
+export function* rangesOf({ entries }: Run, skipped: number): Generator<[position: number, end: number]> {
+  for (const entry of entries) {
+    const [position, length] = [Math.floor(entry / PART_BYTES_MAX), entry % PART_BYTES_MAX]
+    if (length > skipped) yield [position + skipped, position + length]
+    skipped = Math.max(0, skipped - length)
+  }
+}
+
 /** Reads the journal of an earlier process piece by piece, so that a replay needs little memory. */
 export class JournalReader {
   readonly #file: File
@@ -48,11 +57,10 @@ export class JournalReader {
   }
 
   /** Returns the bytes of a run. The next read of the journal overwrites them. */
-  readRun({ position, end, entries }: Run): Buffer {
-    const buffer = this.#take('own', end - position)
+  readRun(run: Run): Buffer {
+    const buffer = this.#take('own', run.end - run.position)
     let bytes = 0
-    for (const entry of entries)
-      bytes += this.#file.readInto(buffer, bytes, entry % PART_BYTES_MAX, Math.floor(entry / PART_BYTES_MAX))
+    for (const [from, to] of rangesOf(run, 0)) bytes += this.#file.readInto(buffer, bytes, to - from, from)
     return buffer.subarray(0, bytes)
   }
 

@@ -6,8 +6,9 @@ import { LogError } from '../log-error.js'
 import { baseOffsetAt, completeSizeAt, HEADER_BYTES_MAX, isIntactAt, lastOffsetAt } from '../segment/any-batch.js'
 import type { WrittenRange } from '../segment/rewrite-range.js'
 import { isSegmentName } from '../set-aside/entry.js'
+import type { ByteRange } from '../set-aside/write-entry.js'
 import { judgeFrames, scanFrames, VERSION } from './frame.js'
-import { JournalReader, type Run } from './reader.js'
+import { JournalReader, type Run, rangesOf } from './reader.js'
 
 /** A batch's offset, length and leader epoch come before this byte. Its checksum covers the rest. */
 const CHECKED_FROM = 16
@@ -19,8 +20,8 @@ export interface Unplaced {
   readonly topicId: string
   readonly startOffset: number
   readonly endOffset: number
-  /** Reads the batches from the journal. Each chunk overwrites the previous one. */
-  readonly content: Iterable<Buffer>
+  /** Where the journal has the batches. */
+  readonly ranges: Iterable<ByteRange>
 }
 
 type Written = WrittenRange & { readonly path: string }
@@ -67,20 +68,11 @@ export function replayJournal(disk: Disk, directory: string, isForeign: boolean)
       if (missing.length === 0) continue
       const startOffset = baseOffsetAt(journal.readRun(missing[0]!.run), missing[0]!.equalBytes)
       const endOffset = endOffsetOf(journal.readRun(missing.at(-1)!.run))
-      const content = readMissing(disk, path, missing)
-      unplaced.push({ folder: folderOf(name!), topicId, startOffset, endOffset, content })
+      const ranges = Iterator.from(missing).flatMap(({ run, equalBytes }) => rangesOf(run, equalBytes))
+      unplaced.push({ folder: folderOf(name!), topicId, startOffset, endOffset, ranges })
     }
     const idFiles = written.filter(({ path }) => nameOf(path) === partitionMetadataName)
     return { written, folders: idFiles.map(({ path }) => folderOf(path)), unplaced, isDamaged }
-  } finally {
-    journal.close()
-  }
-}
-
-function* readMissing(disk: Disk, path: string, missing: readonly Missing[]): Generator<Buffer> {
-  const journal = new JournalReader(disk, path)
-  try {
-    for (const { run, equalBytes } of missing) yield journal.readRun(run).subarray(equalBytes)
   } finally {
     journal.close()
   }

@@ -12,13 +12,15 @@ import {
   setAsideName,
 } from './entry.js'
 
+export type ByteRange = readonly [position: number, end: number]
+
 /** One of the files to set aside from a log. */
 export interface KeptFile {
   readonly name: string
   /** If set, the bytes from `position` on are copied to a file named `as`. Otherwise the file is hard-linked. */
   readonly copy?: { readonly position: number; readonly as: string }
-  /** If set, the file is created with these chunks, which the log does not have. */
-  readonly content?: Iterable<Buffer>
+  /** If set, the file is put together from these byte ranges of another file, because the log does not have them. */
+  readonly source?: { readonly path: string; readonly ranges: Iterable<ByteRange> }
 }
 
 export interface NewEntry {
@@ -93,19 +95,19 @@ function freeId({ topic, partition, timeMs }: SetAsideManifest, taken: ReadonlyS
 function* fill(calls: FileCalls, { folder, files, manifest }: NewEntry, path: string): FileSteps<number> {
   yield* done(calls.makeDirectory(path))
   let bytes = 0
-  for (const { name, copy, content = null } of files) {
-    const from = `${folder}/${name}`
+  for (const { name, copy, source } of files) {
+    const from = source?.path ?? `${folder}/${name}`
     const to = `${path}/${copy?.as ?? name}`
-    const needsCopy = content === null && (copy !== undefined || !(yield* tryLink(calls, from, to)))
+    const needsCopy = source !== undefined || copy !== undefined || !(yield* tryLink(calls, from, to))
     try {
-      if (needsCopy) yield* copyFile(calls, from, to, copy?.position ?? 0)
+      if (needsCopy) yield* copyFile(calls, from, to, source?.ranges ?? [[copy?.position ?? 0, Infinity]])
     } catch (error) {
       // If another program has deleted the segment, there is nothing to keep. Do not treat that as a disk failure.
-      if (isMissing(error) && !(yield* done(calls.list(folder))).includes(name)) continue
+      if (source === undefined && isMissing(error) && !(yield* done(calls.list(folder))).includes(name)) continue
       throw error
     }
     // A linked segment needs the sync too, because its records may be only in the page cache.
-    bytes += yield* syncFile(calls, to, content)
+    bytes += yield* syncFile(calls, to, null)
   }
   yield* syncFile(calls, `${path}/${manifestName}`, [formatManifest(manifest)])
   yield* done(calls.syncDirectory(path))
@@ -124,17 +126,19 @@ function* tryLink(calls: FileCalls, from: string, to: string): FileSteps<boolean
   }
 }
 
-function* copyFile(calls: FileCalls, from: string, to: string, position: number): FileSteps<void> {
+function* copyFile(calls: FileCalls, from: string, to: string, ranges: Iterable<ByteRange>): FileSteps<void> {
   const source = yield* done(calls.open(from, { readOnly: true }))
   try {
     const target = yield* done(calls.open(to, { create: true }))
     try {
       const buffer = Buffer.allocUnsafeSlow(Math.min(COPY_BYTES, source.size))
-      for (let at = position; at < source.size;) {
-        const count = yield* done(calls.read(source, buffer, at))
-        if (count === 0) throw Object.assign(new Error(`EIO: ${from} ends at byte ${at}`), { code: 'EIO' })
-        yield* done(calls.append(target, buffer.subarray(0, count)))
-        at += count
+      for (const [position, rangeEnd] of ranges) {
+        for (let at = position, end = Math.min(rangeEnd, source.size); at < end;) {
+          const count = yield* done(calls.read(source, buffer.subarray(0, end - at), at))
+          if (count === 0) throw Object.assign(new Error(`EIO: ${from} ends at byte ${at}`), { code: 'EIO' })
+          yield* done(calls.append(target, buffer.subarray(0, count)))
+          at += count
+        }
       }
     } finally {
       target.close()

@@ -240,10 +240,10 @@ export class LogRecovery {
     return gapEnd <= Math.max(integrity.contiguousFrom, cleanedOffset) || this.#mayBeCompacted(segment)
   }
 
-  /** Searches the bytes after `position` for an intact batch that `fits`, and is not below the log end offset. */
-  #findIntact(segment: Segment, position: number, fits = (_found: Extent) => true): Extent | null {
+  /** Searches the bytes from `position` on for an intact batch that `fits`, and is not below the log end offset. */
+  #findIntact(segment: Segment, position: number, fits = (_found: Extent) => true, skipped = 1): Extent | null {
     const rest = segment.file.read(position, Math.min(segment.size - position, SEARCHED_BYTES_MAX))
-    for (let at = 1; at + HEADER_BYTES_MAX <= rest.length; at++) {
+    for (let at = skipped; at + HEADER_BYTES_MAX <= rest.length; at++) {
       if (magic(rest, at) !== CURRENT_MAGIC || completeSizeAt(rest, at, rest.length - at) === 0) continue
       const found = extentOf(rest, at, position + at)
       if (found.offset >= this.#state.logEndOffset && fits(found) && isIntactAt(rest, at)) return found
@@ -519,7 +519,11 @@ export class LogRecovery {
     // zeros, which suggests unused space that Kafka preallocated.
     const isSearched =
       size - position <= SEARCHED_BYTES_MAX || file.read(size - CHUNK_BYTES, CHUNK_BYTES).every(byte => byte === 0)
-    const isEnd = index === segments.length - 1 && this.#findIntact(segments[index]!, position) === null
+    // A bad batch with the right checksum is no torn write, so it is kept too. The metadata log is fetched again
+    // instead.
+    const skipped = this.#state.integrity.isEnabled && !this.#isWhole ? 0 : 1
+    const isEnd =
+      index === segments.length - 1 && this.#findIntact(segments[index]!, position, undefined, skipped) === null
     return { offset, isEnd, isSearched }
   }
 

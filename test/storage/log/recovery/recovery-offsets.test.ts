@@ -96,6 +96,13 @@ test('batches after a gap that the log has not recorded are set aside, even if t
   }
 })
 
+test('a last batch with a wrong base offset is no torn write, so it is set aside', async () => {
+  const made = open()
+  follow(made.log, batchAt(0), batchAt(1))
+  const { log, directory } = await recover(made, disk => moveBatch(disk, 1, 4097), { wasKilled: true })
+  assert.deepEqual([log.logEndOffset, directory.setAside.entries.map(({ bytes }) => bytes)], [1, [BATCH_BYTES]])
+})
+
 test('after a kill, the only replica keeps a last batch that follows zeros, if they had room for its offset', async () => {
   const endAfter = async (lastOffset: number, isOnly: boolean) => {
     const made = open()
