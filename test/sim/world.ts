@@ -206,7 +206,7 @@ export class World {
     const process = new SimProcess(name, () => {})
     const clock = new SimClock(this.scheduler, process, machineClock(random))
     const client = new ClusterClient(process, clock, this.network.port(host, process), random, this.bootstrap)
-    if (this.plan.damage !== null) client.isUsable = (...exchange) => isUsable(this, ...exchange)
+    client.isUsable = (...exchange) => isUsable(this, ...exchange)
     return client
   }
 

@@ -538,6 +538,11 @@ export class LogWatcher {
     file.rest = Buffer.from(all.subarray(at))
   }
 
+  /** An operator gives up these offsets, so their node may write transaction markers in the place of their batches. */
+  givenUp(partition: string, fromOffset: number, toOffset: number): void {
+    for (let offset = fromOffset; offset < toOffset; offset++) this.#seen.get(partition)?.delete(offset)
+  }
+
   #match(nodeId: number, partition: string, found: LoggedBatch): void {
     // The files of this topic do not tell which of the topics with its name they belong to.
     if (this.isRecreated(partition)) return

@@ -146,8 +146,20 @@ export class LossChecker {
     const wasDeleted = logs.log(nodeId, name)?.inOrder().at(-1)?.loss === 'deleted'
     const heldEnd = this.#heldEnd(nodeId, name)
     forget()
+    if (wasDeleted) this.#noteLastCopyGone(name, heldEnd)
+  }
+
+  /**
+   * A process has ended before it noticed the wrong topic id of a log, so the next one will take the log for a stray
+   * one. If the node was the only in-sync replica since that fault, no other log has the records that it appended.
+   */
+  lostTopicId(nodeId: number, name: string): void {
+    if (this.#committed.has(name)) this.#noteLastCopyGone(name, this.#heldEnd(nodeId, name))
+  }
+
+  #noteLastCopyGone(name: string, heldEnd: number): void {
     const survivingEnd = this.#survivingEnd(name)
-    if (!wasDeleted || survivingEnd >= heldEnd) return
+    if (survivingEnd >= heldEnd) return
     const committed = this.committedLog(name)
     committed.destroyedFrom = Math.min(committed.destroyedFrom, survivingEnd)
     this.#world.note('sim', `no copy of ${name} is left from offset ${survivingEnd} on`)

@@ -153,6 +153,9 @@ export class PromiseChecker {
     if (partition === null) return
     const written = this.#world.logs.reachedEnd(id, partition, epoch)
     if (end <= written) return
+    // After a power failure, the checker learns a log from its files. It cannot read past a scar that the failure has
+    // torn.
+    if (this.#world.logs.rescansOf(id) > 0 && this.#world.damage.hasDamagedBatch(id, partition)) return
     const text = `node ${id} ${does} ${end} records of ${partition}, but has written only ${written}`
     throw new Violation(`only written data counts: ${text}`)
   }

@@ -88,7 +88,12 @@ export class TierChecker {
     const { logStartOffset, localStartOffset } = log
     // No clock is further ahead than this.
     const nowMs = WALL_ZERO + 1000 + Math.max(scheduler.now, node.process!.busyUntil) * 1.001
-    const batches = logs.log(node.id, history.name)?.history() ?? []
+    const own = logs.log(node.id, history.name)?.history() ?? []
+    // A follower can delete batches that are still in its write queue, so that only its leader's files show them.
+    const leader = this.#world.truth.image.topics.partition(history.topic, history.partition)?.leader ?? -1
+    const isQueued = ({ baseOffset }: LoggedBatch) =>
+      baseOffset > (own.at(-1)?.lastOffset ?? -1) && baseOffset < logStartOffset
+    const batches = [...own, ...(logs.log(leader, history.name)?.history().filter(isQueued) ?? [])]
     const bytesOf = (some: readonly LoggedBatch[]) => some.reduce((sum, { size }) => sum + size, 0)
     const unwritten = Math.max(0, log.size - bytesOf(batches.filter(each => each.baseOffset >= localStartOffset)))
     let following = bytesOf(batches) + unwritten

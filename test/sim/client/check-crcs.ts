@@ -11,12 +11,13 @@ import type { World } from '../world.js'
  * the consumer must fetch again, because a replica with a damaged segment has refused the read.
  */
 export function isUsable(world: World, host: string, apiKey: number, request: unknown, response: unknown): boolean {
+  if (apiKey !== Fetch.key && apiKey !== ShareFetch.key) return true
   const nodeId = world.nodes.find(({ hostName }) => hostName === host)?.id ?? -1
   if (apiKey === Fetch.key) return isUsableFetch(world, nodeId, request as FetchRequest, response as FetchResponse)
-  if (apiKey !== ShareFetch.key) return true
   return (response as ResponseOf<typeof ShareFetch>).responses.every(({ topicId, partitions }) =>
     partitions.every(({ partitionIndex, errorCode, records, acquiredRecords }) => {
       const name = `${world.truth.image.topics.byId(topicId)?.name}-${partitionIndex}`
+      if (errorCode === ErrorCode.CORRUPT_MESSAGE && world.damage.guesses.mayAwaitGiveUp(nodeId, name)) return false
       if (!world.damage.isScarred(nodeId, name)) return true
       if (acquiredRecords.length === 0) return errorCode !== ErrorCode.CORRUPT_MESSAGE
       const bytes = Buffer.from(records ?? [])
@@ -38,9 +39,10 @@ function isUsableFetch(world: World, nodeId: number, { topics }: FetchRequest, {
   const { partition, fetchOffset } = topics[0]!.partitions[0]!
   const name = `${topics[0]!.topic}-${partition}`
   const isScarred = world.damage.isScarred(nodeId, name)
-  if (data.errorCode === ErrorCode.CORRUPT_MESSAGE) return !isScarred
+  if (data.errorCode === ErrorCode.CORRUPT_MESSAGE)
+    return !isScarred && !world.damage.guesses.mayAwaitGiveUp(nodeId, name)
   const bytes = Buffer.from(data.records ?? [])
-  if (bytes.length === 0) return true
+  if (bytes.length === 0 || world.plan.damage === null) return true
 
   if (isScarred) requireIntact(world, nodeId, name, bytes)
   const last = [...batchPositions(bytes)].at(-1)

@@ -60,6 +60,12 @@ export class DamageChecker {
     return this.#scarred.has(`${nodeId} ${partition}`)
   }
 
+  /** Whether a segment of a replica has bytes that a fault has changed, and that are no batch with a right checksum. */
+  hasDamagedBatch(nodeId: number, partition: string): boolean {
+    const files = this.isScarred(nodeId, partition) ? (this.#world.logs.log(nodeId, partition)?.inOrder() ?? []) : []
+    return files.some(file => !hasChecksums(contentOf(this.#world.nodes[nodeId - 1]!, file)))
+  }
+
   /** Whether a fault has damaged a segment or the topic id of a replica. */
   isHarmed(nodeId: number, partition: string): boolean {
     return this.isScarred(nodeId, partition) || this.keptEnd(nodeId, partition) === 0
@@ -302,8 +308,9 @@ export class DamageChecker {
    */
   processEnded(node: SimNode): void {
     const { logs, losses, replicas } = this.#world
-    if (this.#scarred.size === 0) return
+    if (this.#harmed.size === 0) return
     for (const [partition, log] of logs.partitionsOf(node.id)) {
+      if (this.keptEnd(node.id, partition) === 0) losses.lostTopicId(node.id, partition)
       if (!this.isScarred(node.id, partition)) continue
       // An empty last segment has no batch, but its name may be all that tells where a tiered log ends.
       const isEndGone = log.inOrder().at(-1)?.loss === 'deleted' && log.batches().length === 0
@@ -344,6 +351,7 @@ export class DamageChecker {
    */
   lostUnsynced(nodeId: number, partition: string): void {
     this.#harm(nodeId, partition)
+    this.guesses.lost(this.#world.nodes[nodeId - 1]!, partition)
   }
 
   #harm(nodeId: number, partition: string): void {
