@@ -94,8 +94,8 @@ export const JOURNAL_MUTANTS: readonly Mutant[] = [
   {
     name: 'journal: takes intact batches for a failed write-back',
     file: 'storage/segment/rewrite-range.js',
-    find: 'baseOffsetAt(buffer, bytes) < offset',
-    put: 'baseOffsetAt(buffer, bytes) <= offset',
+    find: 'placeFrom(offset)',
+    put: 'placeFrom(offset + 1)',
     nodes: 1,
     sync: true,
     damage: true,
