@@ -12,6 +12,8 @@ const CONFIRMED_MS = 200
  * that only for sequential reads.
  */
 const WINDOW_BYTES = 1024 * 1024
+/** It covers at least this much after the range, where a fetch reads the next headers. */
+const MARGIN_BYTES = 64 * 1024
 /** The check of a range that was not prefetched also samples the pages 256 KiB, 1 MiB, 4 MiB and 16 MiB past it. */
 const AHEAD_BYTES_MIN = 256 * 1024
 const AHEAD_BYTES_MAX = 16 * 1024 * 1024
@@ -108,7 +110,8 @@ export class CachedPages {
     const isFilling = this.#deviceReads > 0 || now - this.#deviceReadAt <= FILLING_MS
     const prefetched = this.#prefetchedWith(position, end, now)
     const isWide = prefetched !== undefined || (hasNoWait && !isFilling) || (continues && end > this.#confirmedUntil)
-    const until = isWide ? Math.min(prefetched?.until ?? size, size, Math.max(end, position + WINDOW_BYTES)) : end
+    const wideEnd = Math.max(end + MARGIN_BYTES, position + WINDOW_BYTES)
+    const until = isWide ? Math.min(prefetched?.until ?? size, size, wideEnd) : end
     const limit = prefetched === undefined ? Math.min(size, until + AHEAD_BYTES_MAX) : until
     let isResident = hasNoWait ? areCounted(calls, descriptor, position, until, limit) : null
     if (isResident === null || (isResident && isFilling))
