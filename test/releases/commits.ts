@@ -1,5 +1,6 @@
 /** The commit of each earlier version in CHANGELOG.md. Suites and benchmarks build those versions from Git. */
 export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
+  '0.33.0': '9ff2ceaa',
   '0.32.0': 'b875119e',
   '0.31.0': 'eb94fd60',
   '0.30.0': 'f03f6bac',
