@@ -22,8 +22,8 @@ export type {
   CheckScenario,
   CheckVerdict,
 } from './testing/check/check-types.js'
-export type { RestoreArgument } from './testing/control-options.js'
-export type { AclOperationName, AclRule, TestControls } from './testing/controls/control-types.js'
+export type { RestoreArgument, SeedPath } from './testing/control-options.js'
+export type { TestControls } from './testing/controls/control-types.js'
 export type {
   ConsumedOptions,
   EvictOptions,
@@ -62,3 +62,4 @@ export type { EmbeddedBroker, StartBrokerOptions } from './testing/start-broker.
 export { startBroker } from './testing/start-broker.js'
 export type { AddNodeOptions, ClusterNode, EmbeddedCluster, StartClusterOptions } from './testing/start-cluster.js'
 export { startCluster } from './testing/start-cluster.js'
+export type { AclOperationName, AclRule } from './tools/apply/file/acl-types.js'

@@ -75,6 +75,7 @@ const FOLDERS = [
   'tools/backup',
   'tools/restore',
   'tools/mirror',
+  'tools/apply',
   'services/metrics',
   'services/http',
   'services/registry',

@@ -20,3 +20,9 @@ export function decodeText(
   for (; bytes[at] && bytes[at] === replaced[at]; at++) if (bytes[at] === 0x0a) line++
   throw refusal(`it is not UTF-8 text at line ${line}, byte ${at + 1}; ${fix}`)
 }
+
+/** Decodes a file of one line, such as a password, without the end of that line. Returns '' if it has more lines. */
+export function decodeLine(bytes: Uint8Array, refusal: (problem: string) => Error): string {
+  const line = decodeText(bytes, refusal).replace(/[\r\n]\s*$/, '')
+  return /[\r\n]/.test(line) ? '' : line
+}

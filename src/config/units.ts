@@ -52,6 +52,16 @@ export function withoutUnit(name: string, given: string): { readonly ok: true; r
   return total % one === 0n ? { ok: true, text: String(total / one) } : refuse(`that is no whole number of ${word}`)
 }
 
+/** The reverse of `withoutUnit`: writes a number with the largest unit that keeps it whole, as in 7d for 604800000. */
+export function withUnit(name: string, text: string): string {
+  const measure = MEASURES.find(([pattern]) => pattern.test(name))
+  if (measure === undefined || !/^[1-9]\d{0,19}$/.test(text)) return text
+  const [, { units }, ownUnit] = measure
+  const total = BigInt(text) * BigInt(units.get(ownUnit)!)
+  const [unit, size] = [...units].findLast(([unit, size]) => unit !== 'w' && total % BigInt(size) === 0n)!
+  return unit === ownUnit ? text : `${total / BigInt(size)}${unit}`
+}
+
 function ambiguityOf(name: string, text: string, isSize: boolean): string | null {
   const [, amount, unit = ''] = /^([\d.]+) ?([a-z]+)$/i.exec(text) ?? []
   if (isSize && /^[kmgt]b?$/i.test(unit)) {

@@ -44,6 +44,11 @@ export function refusal({ errorCode, errorMessage }: ApiOutcome, subject: string
   return new Failure(parts.filter(Boolean).join(' '), Status.FAILED, errorCode)
 }
 
+/** Says why a request was refused, without the name of the error code if there is a message. */
+export function reasonOf({ errorCode, errorMessage }: ApiOutcome): string {
+  return [errorMessage || `${errorName(errorCode)}.`, HINTS[errorName(errorCode)]].filter(Boolean).join(' ')
+}
+
 /** Throws a Failure if the status has an error code. Otherwise returns it unchanged. */
 export function checked<T extends ApiOutcome>(outcome: T, subject: string): T {
   if (outcome.errorCode !== ErrorCode.NONE) throw refusal(outcome, subject)

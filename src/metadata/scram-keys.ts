@@ -1,4 +1,5 @@
-import { createHash, createHmac } from 'node:crypto'
+import { createHash, createHmac, pbkdf2, randomBytes } from 'node:crypto'
+import { promisify } from 'node:util'
 
 /** A variant of SCRAM (RFC 5802). */
 export interface ScramMechanism {
@@ -17,6 +18,7 @@ export const SCRAM_MECHANISMS: readonly ScramMechanism[] = [
 
 export const SCRAM_ITERATIONS_MIN = 4096
 export const SCRAM_ITERATIONS_MAX = 16_384
+const SALT_BYTES = 32
 
 export interface ScramKeys {
   /** The key with which a client proves that it knows the password. A server never stores it. */
@@ -35,4 +37,21 @@ export function scramKeys({ hash }: ScramMechanism, saltedPassword: Uint8Array):
 export function textSalt(seed: Uint8Array | string): Buffer {
   const bits = BigInt(`0x${createHash('sha256').update(seed).digest('hex')}`)
   return Buffer.from(BigInt.asUintN(130, bits).toString(36), 'latin1')
+}
+
+/** Hashes a password, and returns it as AlterUserScramCredentials takes it. */
+export async function toUpsertion(
+  name: string,
+  password: string,
+  { type: mechanism, bytes, hash }: ScramMechanism,
+  iterations: number,
+  salt: Uint8Array = textSalt(randomBytes(SALT_BYTES)),
+) {
+  return {
+    name,
+    mechanism,
+    iterations,
+    salt,
+    saltedPassword: await promisify(pbkdf2)(password, salt, iterations, bytes, hash),
+  }
 }

@@ -19,7 +19,7 @@ import { portsForData, unsyncedDisk } from './controls/lifecycle/unsynced-disk.j
 import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
-import { EmbeddedSecurity } from './embedded-security.js'
+import { EmbeddedSecurity, securityFor } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
 import { HeldListeners } from './held-listeners.js'
 import { loadConfig } from './load-config.js'
@@ -58,7 +58,9 @@ export class Cluster {
 
   constructor(options: StartClusterOptions, seed: Seed) {
     this.#options = options
-    this.#security = new EmbeddedSecurity(options)
+    this.#security = new EmbeddedSecurity(
+      securityFor(seed, options, options.options, seed.acls.length > 0 ? options.nodeOptions?.(1) : undefined),
+    )
     const keepsAlive = options.keepAlive ?? !isInTestRunner()
     const ports = embeddedPorts(keepsAlive)
     this.#seed = seed

@@ -2,10 +2,13 @@ import { PORT_MAX } from '../kafka-client/address.js'
 import type { SeedOptions } from './controls/data/data-types.js'
 import type { ClockOptions } from './controls/lifecycle/lifecycle-types.js'
 
+/** The path or file URL of a seed file. */
+export type SeedPath = string | { readonly href: string }
+
 /** The options for initial data, the clock, HTTP servers and tiered storage, shared by brokers and clusters. */
 export interface ControlOptions extends SeedOptions, ClockOptions {
-  /** The path or file URL of a seed file, to use instead of `topics`, `schemas`, `records` and `groups`. */
-  readonly seed?: string | { readonly href: string }
+  /** A seed file, to use instead of `topics`, `schemas`, `records` and `groups`. Its ACLs are enforced. */
+  readonly seed?: SeedPath
   /**
    * Serves health checks, metrics and the test controls over HTTP at `httpUrl`. Pass true for any free port, or a port
    * number. In a cluster, every node has a server, and the number applies to node 1. Default: false.

@@ -12,7 +12,8 @@ import { USER_RECORDS_MAX } from '../controller/command.js'
 import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS, textSalt } from '../metadata/scram-keys.js'
 import { wallTime } from '../runtime/node/real-time.js'
 import type { CertificateAuthority } from '../security/tls/certificate-authority.js'
-import { parseAclRules, principalOfUser } from './controls/acl-rules.js'
+import { parseAclRules, principalOfUser } from '../tools/apply/file/acl-rules.js'
+import type { Definition } from '../tools/apply/file/definition.js'
 import { type BrokerOptions, optionTexts } from './option-texts.js'
 import type { ClientCertificate, EmbeddedTls, SecurityOptions } from './security-options.js'
 
@@ -187,4 +188,17 @@ interface Results {
 function expectSuccess(argument: string, { results }: Results): void {
   const failed = results.find(({ errorCode }) => errorCode !== ErrorCode.NONE)
   if (failed !== undefined) throw new Error(`${argument}: ${failed.errorMessage ?? errorName(failed.errorCode)}`)
+}
+
+/** Turns on the authorizer for a seed with ACLs, and SASL for its users, unless the test has its own authorizer. */
+export function securityFor(
+  seed: Definition,
+  given: SecurityOptions,
+  ...options: (BrokerOptions | undefined)[]
+): SecurityOptions {
+  const hasAuthorizer =
+    (given.acls ?? given.superUsers) !== undefined ||
+    options.some(some => some?.['authorizer.class.name'] !== undefined)
+  if (seed.acls.length === 0 || hasAuthorizer) return given
+  return { ...given, acls: [], ...(seed.users.length > 0 && { users: given.users ?? {} }) }
 }

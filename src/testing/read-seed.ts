@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { kindOf, Place } from '../base/place.js'
 import type { ControlOptions } from './control-options.js'
 import { type Seed, seedOfArguments } from './controls/seed/seed.js'
+import type { SeedFileOptions } from './controls/seed/seed-file.js'
 
 /** Builds the seed of `startBroker` or `startCluster` from their option `seed`, or else from the other options. */
 export async function readSeed(options: ControlOptions): Promise<Seed> {
@@ -16,12 +17,12 @@ export async function readSeed(options: ControlOptions): Promise<Seed> {
   return await readSeedFile(seed)
 }
 
-export async function readSeedFile(path: string): Promise<Seed> {
+export async function readSeedFile(path: string, options?: SeedFileOptions): Promise<Seed> {
   let bytes: Buffer
   try {
     bytes = readFileSync(path)
   } catch (error) {
     throw new Error(`cannot read the seed file ${path}: ${(error as Error).message}`, { cause: error })
   }
-  return await (await import('./controls/seed/seed-file.js')).parseSeedFile(path, bytes)
+  return await (await import('./controls/seed/seed-file.js')).parseSeedFile(path, bytes, options)
 }

@@ -1,4 +1,4 @@
-import type { AclRule } from './controls/control-types.js'
+import type { AclRule } from '../tools/apply/file/acl-types.js'
 
 /** Turns on TLS, SASL and ACLs. By default there is no encryption, and every client may do everything. */
 export interface SecurityOptions {

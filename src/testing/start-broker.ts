@@ -10,7 +10,13 @@ import { makeTemporaryDirectory } from '../runtime/node/temporary-directory.js'
 import { NodeServers } from '../services/node-servers.js'
 import { withCheck } from './check/check-target.js'
 import type { CheckControls } from './check/check-types.js'
-import { CONTROL_ARGUMENTS, type ControlOptions, httpProfile, type ServerUrls } from './control-options.js'
+import {
+  CONTROL_ARGUMENTS,
+  type ControlOptions,
+  httpProfile,
+  type SeedPath,
+  type ServerUrls,
+} from './control-options.js'
 import type { TestControls } from './controls/control-types.js'
 import type { NodeSwitch } from './controls/lifecycle/lifecycle-types.js'
 import { portsForData } from './controls/lifecycle/unsynced-disk.js'
@@ -18,7 +24,7 @@ import type { ContentWith, SchemaDefinitions } from './controls/schemas/schema-t
 import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
 import { SingleNode } from './controls/single-node.js'
-import { EmbeddedSecurity } from './embedded-security.js'
+import { EmbeddedSecurity, securityFor } from './embedded-security.js'
 import { EmbeddedStore } from './embedded-store.js'
 import { loadConfig } from './load-config.js'
 import { type ConsoleLogger, toLogger } from './logger.js'
@@ -85,17 +91,17 @@ export interface EmbeddedBroker<Content = string>
  *     await using kafka = await startBroker()
  *     const client = new Kafka({ brokers: kafka.brokers })
  */
-export async function startBroker<Schemas extends SchemaDefinitions = never>(
-  options: StartBrokerOptions & { readonly schemas?: Schemas } = {},
-): Promise<EmbeddedBroker<ContentWith<Schemas>>> {
-  return (await whileAlive(() => start(options))) as EmbeddedBroker<ContentWith<Schemas>>
+export async function startBroker<Schemas extends SchemaDefinitions = never, Seed extends SeedPath = never>(
+  options: StartBrokerOptions & { readonly schemas?: Schemas; readonly seed?: Seed | NoInfer<SeedPath> } = {},
+): Promise<EmbeddedBroker<ContentWith<Schemas | Seed>>> {
+  return (await whileAlive(() => start(options))) as EmbeddedBroker<ContentWith<Schemas | Seed>>
 }
 
 async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
   warnOfUnknownArguments('startBroker', options, ARGUMENTS)
   const startedAt = now()
   const seed = await readSeed(options)
-  const security = new EmbeddedSecurity(options)
+  const security = new EmbeddedSecurity(securityFor(seed, options, options.options))
   await security.prepare()
   const store = new EmbeddedStore(options)
   const temporary = options.dataDirectory === undefined ? makeTemporaryDirectory() : null

@@ -3,7 +3,7 @@ import type { Logger } from '../runtime/logger.js'
 import { whileAlive } from '../runtime/node/real-next-tick.js'
 import type { CheckControls } from './check/check-types.js'
 import { Cluster } from './cluster.js'
-import { CONTROL_ARGUMENTS, type ControlOptions, type ServerUrls } from './control-options.js'
+import { CONTROL_ARGUMENTS, type ControlOptions, type SeedPath, type ServerUrls } from './control-options.js'
 import type { TestControls } from './controls/control-types.js'
 import type { PartitionControls } from './controls/faults/fault-types.js'
 import type { ContentWith, SchemaDefinitions } from './controls/schemas/schema-types.js'
@@ -121,15 +121,15 @@ export interface EmbeddedCluster<Content = string>
  *     await using kafka = await startCluster({ brokers: 3 })
  *     const client = new Kafka({ brokers: kafka.brokers })
  */
-export async function startCluster<Schemas extends SchemaDefinitions = never>(
-  options: StartClusterOptions & { readonly schemas?: Schemas } = {},
-): Promise<EmbeddedCluster<ContentWith<Schemas>>> {
+export async function startCluster<Schemas extends SchemaDefinitions = never, Seed extends SeedPath = never>(
+  options: StartClusterOptions & { readonly schemas?: Schemas; readonly seed?: Seed | NoInfer<SeedPath> } = {},
+): Promise<EmbeddedCluster<ContentWith<Schemas | Seed>>> {
   warnOfUnknownArguments('startCluster', options, CLUSTER_ARGUMENTS)
   return whileAlive(async () => {
     let cluster: Cluster | undefined
     try {
       cluster = new Cluster(options, await readSeed(options))
-      return (await cluster.start()) as EmbeddedCluster<ContentWith<Schemas>>
+      return (await cluster.start()) as EmbeddedCluster<ContentWith<Schemas | Seed>>
     } catch (error) {
       // Report why the start failed, not errors of closing.
       await cluster?.close().catch(() => {})

@@ -11,6 +11,7 @@ import { Profiles } from '../connection/profile-store.js'
 import { clearPosition, integer, listed, nonEmpty, once, pair, repeated, timeout } from '../flag-values.js'
 import { addJsonErrors, wantsJsonError } from '../json-errors.js'
 import * as acls from './acls.js'
+import { addApply } from './apply/commands.js'
 import { addBackup } from './backup/commands.js'
 import * as brokers from './brokers.js'
 import { addCompletion } from './completion.js'
@@ -99,6 +100,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
     .action(run(quotas.list))
   addAcls(family('acls', 'list, create and delete ACLs', acls.list), run)
   addUsers(family('users', 'list, set and delete SCRAM credentials', users.list), run)
+  addApply(add, run)
   addFeatures(family('features', 'show, upgrade and downgrade feature levels', features.list), run)
   const backup = add('backup', 'back up a cluster to a directory or S3 bucket', 'print a line of JSON for each backup')
   // Without --against, the subcommands of `backup` use no cluster, so they ignore profiles and variables.

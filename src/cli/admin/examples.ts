@@ -50,6 +50,12 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     's3://backups/prod --config server.properties --brokers 1,2,3 --label january',
   ],
   'random-uuid': [''],
+  apply: [
+    'kafka.yaml --profile prod',
+    'kafka.yaml prod.yaml --prune --dry-run',
+    'kafka.yaml --yes --reset-password billing',
+  ],
+  export: ['--profile prod > kafka.yaml', '--only topics,acls'],
   'topics list': ['', '--internal --profile prod'],
   'topics describe': ['orders', '--unhealthy'],
   'topics create': [

@@ -1,11 +1,10 @@
 import { ErrorCode } from '#protocol/errors.js'
 import { sum, unique } from '../../base/lists.js'
 import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
-import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import { timeHint } from '../../kafka-client/admin/beyond-end.js'
 import { readTopicWarnings } from '../../kafka-client/admin/config-warnings.js'
 import { type ConfigEntry, toPlainValue, topicConfigs } from '../../kafka-client/admin/configs.js'
-import { type CopyState, explainCopy, readCopyStates, toCopyState } from '../../kafka-client/admin/copy-states.js'
+import { type CopyState, explainCopy, toCopyState } from '../../kafka-client/admin/copy-states.js'
 import {
   deletedBy,
   deleteRecords,
@@ -14,16 +13,16 @@ import {
   type Truncation,
 } from '../../kafka-client/admin/delete-records.js'
 import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
-import { mirrorOfTopic, mirrorTopicOf } from '../../kafka-client/admin/mirror-marks.js'
+import { mirrorOfTopic } from '../../kafka-client/admin/mirror-marks.js'
 import { tierOptions } from '../../kafka-client/admin/tier-options.js'
 import { totalOfTiers } from '../../kafka-client/admin/tiers.js'
 import {
   createPartitions,
   createTopic,
   deleteTopic,
-  expectNotInternal,
+  expectChangeable,
   healthOf,
-  SCHEMAS_TOPIC,
+  KEYS_MOVE,
   type TopicOptions,
   untilLed,
   worstHealth,
@@ -170,39 +169,9 @@ interface Forceable {
   readonly force?: boolean
 }
 
-/**
- * Refuses to change internal topics. `_schemas` is checked by name, because the cluster does not protect it if it
- * belongs to an external schema registry. --force allows `_schemas` and `__remote_log_metadata`.
- */
-async function expectChangeable(client: Client, topics: readonly Topic[], { force }: Forceable): Promise<void> {
-  const isRemoteMetadata = ({ name }: Topic) => name === REMOTE_METADATA_TOPIC
-  expectNotInternal(topics.filter(topic => !isRemoteMetadata(topic)))
-  if (force) return
-  if (topics.some(isRemoteMetadata)) {
-    throw new Failure(`${REMOTE_METADATA_WARNING} Add --force if no broker has tiered storage any more.`)
-  }
-  if (topics.some(({ name }) => name === SCHEMAS_TOPIC)) {
-    throw new Failure(`topic '${SCHEMAS_TOPIC}' is internal to a schema registry; add --force if none uses it any more`)
-  }
-  await expectNoNeededState(client, topics)
-}
-
-/** Refuses to change the state topic of a mirror while other topics need it for their promotion. */
-async function expectNoNeededState(client: Client, topics: readonly Topic[]): Promise<void> {
-  const names = new Set(topics.map(({ name }) => name))
-  if (topics.every(({ name }) => mirrorOfTopic(name) === null)) return
-  for (const [topic, { mirror }] of await readCopyStates(client, await findTopics(client, null))) {
-    if (mirror === null || names.has(topic) || !names.has(mirrorTopicOf(mirror))) continue
-    throw new Failure(
-      `topic '${mirrorTopicOf(mirror)}' has the state of the mirror ${mirror}, without which '${topic}' cannot be ` +
-        'promoted; first promote the mirror or delete its topics, or add --force',
-    )
-  }
-}
-
 async function changeableTopic(client: Client, name: string, options: Forceable): Promise<Topic> {
   const topics = await getTopics(client, [name])
-  await expectChangeable(client, topics, options)
+  await expectChangeable(client, topics, options.force)
   return topics[0]!
 }
 
@@ -219,8 +188,7 @@ export async function alter(
   const result = { topic, previous, partitions }
   if (partitions < previous) throw new Failure(`topic '${topic}' has ${previous} partitions, and none can be removed`)
   if (partitions > previous) {
-    const warning = 'New records of a key may go to another partition than its old ones. Partitions cannot be removed.'
-    if (!(await session.confirm(`add ${counted(partitions - previous, 'partition')} to ${topic}`, result, [warning])))
+    if (!(await session.confirm(`add ${counted(partitions - previous, 'partition')} to ${topic}`, result, [KEYS_MOVE])))
       return
     await createPartitions(client, topic, partitions)
     await untilUsable(session, topic, partitions)
@@ -283,7 +251,7 @@ export async function remove(
   const { client } = session
   const topics = await (options.ifExists ? findTopics : getTopics)(client, names)
   if (topics.length === 0) return session.show([], ['There is nothing to delete.'])
-  await expectChangeable(client, topics, options)
+  await expectChangeable(client, topics, options.force)
   const rangeOf = await readRanges(session, topics)
   const rows = topics.map(({ name, id, partitions }) => {
     const known = partitions

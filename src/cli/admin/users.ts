@@ -1,11 +1,13 @@
-import { decodeText } from '../../config/text-file.js'
+import { decodeLine } from '../../config/text-file.js'
 import {
   type Credential,
   credentials,
   deleteCredential,
   describeUnchanged,
   expectNewUser,
+  findNameDoubt,
   findOwnLockout,
+  findPasswordDoubt,
   setPassword,
   sortForChange,
 } from '../../kafka-client/admin/users.js'
@@ -28,14 +30,11 @@ export async function set(
   user: string,
 ) {
   const { iterations, force } = options
-  if (user.startsWith('User:') && !force) {
-    throw usage(
-      `only ACLs have the prefix User:, so write '${user.slice('User:'.length)}'. If you mean it, add --force`,
-    )
-  }
+  const nameDoubt = force ? null : findNameDoubt(user)
+  if (nameDoubt !== null) throw usage(`${nameDoubt}. If you mean it, add --force`)
   const password = await readPassword(session.terminal)
-  if (password !== password.trim()) {
-    const doubt = 'the password begins or ends with a space, which is part of it'
+  const doubt = findPasswordDoubt(password)
+  if (doubt !== null) {
     if (!force) await expectNewUser(session.client, user, doubt)
     session.terminal.note(`Note: ${doubt}.`)
   }
@@ -76,8 +75,8 @@ async function readPassword(terminal: Terminal): Promise<string> {
   const refusal = (problem: string) => usage(`the password: ${problem}`)
   const password = stdin.isTTY
     ? await terminal.ask('Password:', true)
-    : decodeText(await readAll(stdin, PASSWORD_BYTES_MAX), refusal).replace(/[\r\n]\s*$/, '')
-  if (!/^[^\r\n]+$/.test(password)) throw usage('standard input must have the password, in one line')
+    : decodeLine(await readAll(stdin, PASSWORD_BYTES_MAX), refusal)
+  if (!password) throw usage('standard input must have the password, in one line')
   if (stdin.isTTY && (await terminal.ask('Password again:', true)) !== password) throw usage('the passwords differ')
   return password
 }

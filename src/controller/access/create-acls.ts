@@ -72,7 +72,7 @@ export function createAcls(
   }
 }
 
-export function hasAcl({ index }: AclsImage, acl: NewAcl): boolean {
+function hasAcl({ index }: AclsImage, acl: NewAcl): boolean {
   const pattern = index.pattern(acl.resourceType, acl.patternType, acl.resourceName)
   return (pattern?.get(subjectOf(acl.principal, acl.host)) ?? []).some(
     other =>

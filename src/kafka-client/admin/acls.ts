@@ -64,6 +64,19 @@ export function toAclFilter(acl: Partial<Acl>) {
   }
 }
 
+/** Identifies an ACL in sets and maps. */
+export function aclKey({
+  principal,
+  host,
+  resourceType,
+  resourceName,
+  patternType,
+  permissionType,
+  operation,
+}: Acl): string {
+  return JSON.stringify([principal, resourceType, resourceName, patternType, host, permissionType, operation])
+}
+
 export function principalOf(name: string): string {
   return name.includes(':') ? name : `User:${name}`
 }

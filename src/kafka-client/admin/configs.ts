@@ -106,11 +106,17 @@ export async function changeAtController(
 }
 
 function alterRequest(type: ConfigTargetType, name: string, changes: readonly ConfigChange[], validateOnly: boolean) {
-  const configs = changes.map(one => ({
-    ...one,
-    configOperation: one.value === null ? Operation.DELETE : Operation.SET,
+  return { resources: [alterResource(type, name, changes)], validateOnly }
+}
+
+/** Builds one entry of IncrementalAlterConfigs. */
+export function alterResource(type: ConfigTargetType, resourceName: string, changes: readonly ConfigChange[]) {
+  const configs = changes.map(({ name, value }) => ({
+    name,
+    value,
+    configOperation: value === null ? Operation.DELETE : Operation.SET,
   }))
-  return { resources: [{ resourceType: RESOURCE_TYPES[type], resourceName: name, configs }], validateOnly }
+  return { resourceType: RESOURCE_TYPES[type], resourceName, configs }
 }
 
 type Described = ResponseOutputOf<typeof DescribeConfigs>['results'][number]

@@ -16,18 +16,35 @@ export interface QuotaOwner {
 export const DEFAULT_NAME = '<default>'
 const Match = { EXACT: 0, DEFAULT: 1 } as const
 export const QUOTAS = ['producer_byte_rate', 'consumer_byte_rate', 'request_percentage', 'controller_mutation_rate']
-const IP_QUOTAS = ['connection_creation_rate']
+export const IP_QUOTAS = ['connection_creation_rate']
+
+/** Returns the entity of an owner as requests name it, the quotas that it can have, and its name for messages. */
+export function quotaEntity({ user, client, ip }: QuotaOwner) {
+  const parts = Object.entries({ user, 'client-id': client, ip }).filter(([, name]) => name !== undefined)
+  return {
+    entity: parts.map(([entityType, name]) => ({ entityType, entityName: name === DEFAULT_NAME ? null : name! })),
+    known: ip === undefined ? QUOTAS : IP_QUOTAS,
+    subject: parts.map(part => part.join(' ')).join(' with '),
+  }
+}
+
+/** The reverse of `quotaEntity`. It takes the names by entity type. */
+export function quotaOwner(entity: Readonly<Record<string, string | null>>): QuotaOwner {
+  const parts = Object.entries({ user: entity.user, client: entity['client-id'], ip: entity.ip })
+  return Object.fromEntries(
+    parts.flatMap(([field, name]) => (name === undefined ? [] : [[field, name ?? DEFAULT_NAME]])),
+  )
+}
+
+/** Refuses a host name, which Apache Kafka would resolve. */
+export function isQuotaAddress(ip: string): boolean {
+  return ip === DEFAULT_NAME || addressBits(ip) !== null
+}
 
 /** Presents the quotas of an entity as options, so that `ottla configs` can read and change them. */
 export function quotaResource(client: Client, owner: QuotaOwner): ConfigTarget {
-  const { user, client: clientId, ip } = owner
-  // Accept only IP addresses, because Apache Kafka would resolve a host name.
-  if (ip !== undefined && ip !== DEFAULT_NAME && addressBits(ip) === null)
-    throw usage(`--ip ${ip}: allowed is an IP address`)
-  const known = ip === undefined ? QUOTAS : IP_QUOTAS
-  const parts = Object.entries({ user, 'client-id': clientId, ip }).filter(([, name]) => name !== undefined)
-  const subject = parts.map(part => part.join(' ')).join(' with ')
-  const entity = parts.map(([entityType, name]) => ({ entityType, entityName: name === DEFAULT_NAME ? null : name! }))
+  if (!isQuotaAddress(owner.ip ?? DEFAULT_NAME)) throw usage(`--ip ${owner.ip}: allowed is an IP address`)
+  const { entity, known, subject } = quotaEntity(owner)
   const source = 'quota'
   return {
     subject,
@@ -43,7 +60,7 @@ export function quotaResource(client: Client, owner: QuotaOwner): ConfigTarget {
       return values.map(({ key, value }) => ({ name: key, value: String(value), source, sensitive: false }))
     },
     change: (changes, validateOnly) =>
-      alterQuotas(client, subject, { entity, ops: changes.map(one => operationOf(one, known)) }, validateOnly),
+      alterQuotas(client, subject, { entity, ops: changes.map(one => quotaOperation(one, known)) }, validateOnly),
   }
 }
 
@@ -65,7 +82,7 @@ export async function alterQuotas(
   await client.toController(subject, AlterClientQuotas, { entries: [entry], validateOnly }, ({ entries }) => entries)
 }
 
-function operationOf({ name, value }: ConfigChange, known: readonly string[]) {
+export function quotaOperation({ name, value }: ConfigChange, known: readonly string[]) {
   if (!known.includes(name))
     throw usage(`there is no quota '${name}'${suggestion(name, known) || `, only ${known.join(', ')}`}`)
   if (value !== null && !/^\d+(\.\d+)?$/.test(value)) throw usage(`${name}=${value}: allowed is a positive number`)

@@ -4,14 +4,19 @@ import { ErrorCode } from '#protocol/errors.js'
 import { CreatePartitions } from '#protocol/messages/create-partitions.js'
 import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
+import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import type { Client } from '../client.js'
 import { Failure, hasCode } from '../failure.js'
 import { LATEST, listOffsets } from '../offsets.js'
-import type { PartitionInfo, Topic } from '../partitions.js'
+import { findTopics, type PartitionInfo, type Topic } from '../partitions.js'
 import { type ConfigEntry, withOptionHint } from './configs.js'
+import { readCopyStates } from './copy-states.js'
+import { mirrorOfTopic, mirrorTopicOf } from './mirror-marks.js'
 
 /** The usual topic of a schema registry, whether it is Ottla's, Confluent's or Karapace. */
 export const SCHEMAS_TOPIC = '_schemas'
+export const KEYS_MOVE =
+  'New records of a key may go to another partition than its old ones. Partitions cannot be removed.'
 
 /** The settings of a new topic. Omitted ones take the controller's defaults. */
 export interface TopicOptions {
@@ -66,6 +71,36 @@ export async function untilLed(client: Client, topic: string, count: number): Pr
 export function expectNotInternal(topics: readonly Topic[]): void {
   const internal = topics.find(({ isInternal }) => isInternal)
   if (internal) throw new Failure(`topic '${internal.name}' is internal, and the cluster needs it as it is`)
+}
+
+/**
+ * Refuses to change internal topics. `_schemas` is checked by name, because the cluster does not protect it if it
+ * belongs to an external schema registry. --force allows `_schemas` and `__remote_log_metadata`.
+ */
+export async function expectChangeable(client: Client, topics: readonly Topic[], force = false): Promise<void> {
+  const isRemoteMetadata = ({ name }: Topic) => name === REMOTE_METADATA_TOPIC
+  expectNotInternal(topics.filter(topic => !isRemoteMetadata(topic)))
+  if (force) return
+  if (topics.some(isRemoteMetadata)) {
+    throw new Failure(`${REMOTE_METADATA_WARNING} Add --force if no broker has tiered storage any more.`)
+  }
+  if (topics.some(({ name }) => name === SCHEMAS_TOPIC)) {
+    throw new Failure(`topic '${SCHEMAS_TOPIC}' is internal to a schema registry; add --force if none uses it any more`)
+  }
+  await expectNoNeededState(client, topics)
+}
+
+/** Refuses to change the state topic of a mirror while other topics need it for their promotion. */
+async function expectNoNeededState(client: Client, topics: readonly Topic[]): Promise<void> {
+  const names = new Set(topics.map(({ name }) => name))
+  if (topics.every(({ name }) => mirrorOfTopic(name) === null)) return
+  for (const [topic, { mirror }] of await readCopyStates(client, await findTopics(client, null))) {
+    if (mirror === null || names.has(topic) || !names.has(mirrorTopicOf(mirror))) continue
+    throw new Failure(
+      `topic '${mirrorTopicOf(mirror)}' has the state of the mirror ${mirror}, without which '${topic}' cannot be ` +
+        'promoted; first promote the mirror or delete its topics, or add --force',
+    )
+  }
 }
 
 /** The replication states of a partition, from worst to best. */

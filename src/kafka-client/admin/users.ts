@@ -1,5 +1,3 @@
-import { pbkdf2, randomBytes } from 'node:crypto'
-import { promisify } from 'node:util'
 import {
   AlterUserScramCredentials,
   type AlterUserScramCredentialsRequest,
@@ -8,7 +6,7 @@ import { DescribeCluster } from '#protocol/messages/describe-cluster.js'
 import { DescribeUserScramCredentials } from '#protocol/messages/describe-user-scram-credentials.js'
 import { FORCE_TAG, NODE_LOGINS_TAG } from '#protocol/ottla/node-logins-tag.js'
 import { sortedBy } from '../../base/lists.js'
-import { SCRAM_MECHANISMS, type ScramMechanism, textSalt } from '../../metadata/scram-keys.js'
+import { SCRAM_MECHANISMS, type ScramMechanism, toUpsertion } from '../../metadata/scram-keys.js'
 import { ROTATION_GUIDE } from '../../security/node-login.js'
 import type { Client } from '../client.js'
 import { checked, nullIfFailure, shellWord, usage } from '../failure.js'
@@ -21,8 +19,6 @@ export interface Credential {
 }
 
 type Named = Pick<Credential, 'user' | 'mechanism'>
-
-const SALT_BYTES = 32
 
 export async function credentials(client: Client): Promise<Credential[]> {
   const { results } = checked(await client.toAny(DescribeUserScramCredentials, { users: null }), 'users')
@@ -78,7 +74,8 @@ export function describeUnchanged(client: Client, changed: readonly Named[], exi
   return [...lines, `Warning: the PLAIN password of ${plain.user} stays valid. It is in the JAAS config of the nodes.`]
 }
 
-async function readNodeLogins(client: Client): Promise<readonly Named[]> {
+/** Returns the credentials with which the nodes log in to each other. Apache Kafka does not tell them. */
+export async function readNodeLogins(client: Client): Promise<readonly Named[]> {
   const response = await client.toAny(DescribeCluster, BROKER_LOGINS_REQUEST).catch(nullIfFailure)
   return NODE_LOGINS_TAG.read(response ?? {})?.logins ?? []
 }
@@ -104,15 +101,13 @@ export async function setPassword(
   client: Client,
   user: string,
   password: string,
-  { name, type, hash, bytes }: ScramMechanism,
+  scram: ScramMechanism,
   iterations: number,
   force = false,
 ): Promise<Credential> {
-  const salt = textSalt(randomBytes(SALT_BYTES))
-  const saltedPassword = await promisify(pbkdf2)(password, salt, iterations, bytes, hash)
-  const request = { deletions: [], upsertions: [{ name: user, mechanism: type, iterations, salt, saltedPassword }] }
+  const request = { deletions: [], upsertions: [await toUpsertion(user, password, scram, iterations)] }
   await alter(client, user, request, force)
-  return { user, mechanism: name, iterations }
+  return { user, mechanism: scram.name, iterations }
 }
 
 export async function deleteCredential(client: Client, { user, mechanism }: Named, force = false): Promise<void> {
@@ -130,4 +125,13 @@ async function alter(client: Client, user: string, changes: AlterUserScramCreden
 export async function expectNewUser(client: Client, name: string, doubt: string): Promise<void> {
   const mayExist = (await credentials(client).catch(nullIfFailure))?.some(({ user }) => user === name) ?? true
   if (mayExist) throw usage(`nothing was changed: ${doubt}. To replace the password of ${name} with it, add --force`)
+}
+
+/** Explains why a name is probably not the one that its author meant, or returns null. */
+export function findNameDoubt(user: string): string | null {
+  return user.startsWith('User:') ? `only ACLs have the prefix User:, so write '${user.slice('User:'.length)}'` : null
+}
+
+export function findPasswordDoubt(password: string): string | null {
+  return password === password.trim() ? null : 'the password begins or ends with a space, which is part of it'
 }

@@ -79,10 +79,22 @@ async function compareWithVersions(
   // If the user may not read the compatibility level, assume the registry default, BACKWARD.
   const level = (await readLevel(registry, subject)).level ?? (await readLevel(registry, null)).level ?? 'BACKWARD'
   const parsed = new SchemaCache()
+  return compareWithHistory(schema, level, versions, async version => {
+    const { id } = await readVersion(registry, subject, version)
+    return new SchemaLookup(registry, parsed).byId(id, subject)
+  })
+}
+
+/** Applies a compatibility level to a schema that follows these versions, which are listed oldest first. */
+export async function compareWithHistory(
+  schema: ParsedSchema,
+  level: string,
+  versions: readonly number[],
+  parse: (version: number) => Promise<ParsedSchema>,
+): Promise<SchemaVerdict> {
   const compared = level === 'NONE' ? [] : level.endsWith('TRANSITIVE') ? versions.toReversed() : versions.slice(-1)
   for (const version of compared) {
-    const { id } = await readVersion(registry, subject, version)
-    const reasons = reasonsAgainst(schema, await new SchemaLookup(registry, parsed).byId(id, subject), level)
+    const reasons = reasonsAgainst(schema, await parse(version), level)
     if (reasons.length === 0) continue
     return { isCompatible: false, reasons: [...listReasons(reasons), `Compared with version ${version}.`] }
   }

@@ -1,12 +1,13 @@
 /** Reads subjects, using only endpoints that every Confluent-compatible registry supports. */
 import { allFinished } from '../../base/concurrency.js'
-import { batches } from '../../base/lists.js'
+import { batches, groupBy, sortedBy } from '../../base/lists.js'
 import {
   callRegistry,
   getList,
   getSchema,
   inContextOf,
   nullFor,
+  type RegisteredSchema,
   type RegistryAccess,
   segment,
   unexpected,
@@ -14,6 +15,9 @@ import {
 import type { SubjectDetail, SubjectLevel, SubjectList, SubjectVersion, Usage, Version } from './types.js'
 
 const CALLS_AT_ONCE = 5
+const PAGE_SIZE = 1000
+/** About this many schemas of a page cost as much as one more request. */
+const SCHEMAS_PER_CALL = 20
 
 export interface SubjectQuery {
   readonly search: string
@@ -37,16 +41,44 @@ export async function subjectNames(registry: RegistryAccess, search: string, del
 export async function listSubjects(registry: RegistryAccess, query: SubjectQuery): Promise<SubjectList> {
   const { search, deleted, offset, limit } = query
   const matching = await subjectNames(registry, search, deleted)
+  const shown = matching.slice(offset, offset + limit)
+  // A short page of a long list is read faster subject by subject.
+  const known =
+    deleted || shown.length * SCHEMAS_PER_CALL < matching.length + PAGE_SIZE
+      ? null
+      : await readAllVersions(registry, true)
   const latestOf = async (subject: string) => {
     const last = deleted ? (await listVersions(registry, subject, true)).at(-1)! : 'latest'
-    const { version, id, type } = await readVersion(registry, subject, last)
+    const { version, id, type } = known?.get(subject)?.at(-1) ?? (await readVersion(registry, subject, last))
     return { version, id, type }
   }
-  const subjects = await mapInGroups(matching.slice(offset, offset + limit), async subject => ({
+  const subjects = await mapInGroups(shown, async subject => ({
     subject,
     latest: await latestOf(subject).catch(nullFor(400, 403, 404, 422)),
   }))
   return { total: matching.length, subjects }
+}
+
+/**
+ * Reads the live versions of all subjects in a few requests, oldest first. Not every registry can list them, so the
+ * caller must ask for each subject that the result lacks.
+ */
+export async function readAllVersions(registry: RegistryAccess, isLatestOnly = false): Promise<Map<string, Version[]>> {
+  const all = new Map<string, Version>()
+  for (let offset = 0; ;) {
+    const path = `/schemas?subjectPrefix=:*:&latestOnly=${isLatestOnly}&limit=${PAGE_SIZE}&offset=${offset}`
+    const page = await getList<RegisteredSchema>(registry, path).catch(nullFor(400, 403, 404, 405, 422, 502))
+    if (page === null) return new Map()
+    const { size } = all
+    for (const one of page) all.set(`${one.version} ${one.subject}`, toVersion(one.subject!, one))
+    // A registry may have shorter pages than we ask for, or ignore the offset.
+    if (all.size === size)
+      return groupBy(
+        sortedBy(all.values(), ({ version }) => version),
+        ({ subject }) => subject,
+      )
+    offset += page.length
+  }
 }
 
 export async function readSubject(registry: RegistryAccess, subject: string): Promise<SubjectDetail> {
@@ -80,7 +112,10 @@ export async function readVersion(
   version: number | 'latest',
 ): Promise<Version> {
   const query = version === 'latest' ? '' : '?deleted=true'
-  const found = await getSchema(registry, `/subjects/${segment(subject)}/versions/${version}${query}`)
+  return toVersion(subject, await getSchema(registry, `/subjects/${segment(subject)}/versions/${version}${query}`))
+}
+
+function toVersion(subject: string, found: RegisteredSchema): Version {
   return {
     subject,
     version: found.version!,

@@ -5,7 +5,7 @@ import { sortedBy, unique } from '../../base/lists.js'
 import { Place, suggestion } from '../../base/place.js'
 import { parseDuration } from '../../runtime/duration.js'
 import type { Millis } from '../../runtime/ports.js'
-import { parseTopicName } from '../controls/data/topic-input.js'
+import { parseTopicName } from '../../tools/apply/file/topic-input.js'
 import type { CheckAllowance, CheckOptions, CheckScenario } from './check-types.js'
 import { type Dependency, parseDependency } from './dependency-address.js'
 

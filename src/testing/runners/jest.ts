@@ -4,6 +4,7 @@ import {
   type EmbeddedBroker,
   type EmbeddedCluster,
   type SchemaDefinitions,
+  type SeedPath,
   type StartBrokerOptions,
   type StartClusterOptions,
   startBroker,
@@ -21,15 +22,15 @@ const hooks = { beforeAll, afterAll: runningLast(afterAll) }
  *     const kafka = setupBroker({ topics: { orders: 3 } })
  *     beforeEach(() => kafka.reset())
  */
-export function setupBroker<Schemas extends SchemaDefinitions = never>(
-  options?: StartBrokerOptions & { readonly schemas?: Schemas },
-): EmbeddedBroker<ContentWith<Schemas>> {
-  return setup('setupBroker', hooks, () => startBroker<Schemas>(options))
+export function setupBroker<Schemas extends SchemaDefinitions = never, Seed extends SeedPath = never>(
+  options?: StartBrokerOptions & { readonly schemas?: Schemas; readonly seed?: Seed | NoInfer<SeedPath> },
+): EmbeddedBroker<ContentWith<Schemas | Seed>> {
+  return setup('setupBroker', hooks, () => startBroker<Schemas, Seed>(options))
 }
 
 /** Like `setupBroker`, for a cluster. */
-export function setupCluster<Schemas extends SchemaDefinitions = never>(
-  options?: StartClusterOptions & { readonly schemas?: Schemas },
-): EmbeddedCluster<ContentWith<Schemas>> {
-  return setup('setupCluster', hooks, () => startCluster<Schemas>(options))
+export function setupCluster<Schemas extends SchemaDefinitions = never, Seed extends SeedPath = never>(
+  options?: StartClusterOptions & { readonly schemas?: Schemas; readonly seed?: Seed | NoInfer<SeedPath> },
+): EmbeddedCluster<ContentWith<Schemas | Seed>> {
+  return setup('setupCluster', hooks, () => startCluster<Schemas, Seed>(options))
 }

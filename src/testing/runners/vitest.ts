@@ -4,6 +4,7 @@ import {
   type EmbeddedBroker,
   type EmbeddedCluster,
   type SchemaDefinitions,
+  type SeedPath,
   type StartBrokerOptions,
   type StartClusterOptions,
   startBroker,
@@ -18,15 +19,15 @@ import { setup } from './setup.js'
  *     const kafka = setupBroker({ topics: { orders: 3 } })
  *     beforeEach(() => kafka.reset())
  */
-export function setupBroker<Schemas extends SchemaDefinitions = never>(
-  options?: StartBrokerOptions & { readonly schemas?: Schemas },
-): EmbeddedBroker<ContentWith<Schemas>> {
-  return setup('setupBroker', { beforeAll, afterAll }, () => startBroker<Schemas>(options))
+export function setupBroker<Schemas extends SchemaDefinitions = never, Seed extends SeedPath = never>(
+  options?: StartBrokerOptions & { readonly schemas?: Schemas; readonly seed?: Seed | NoInfer<SeedPath> },
+): EmbeddedBroker<ContentWith<Schemas | Seed>> {
+  return setup('setupBroker', { beforeAll, afterAll }, () => startBroker<Schemas, Seed>(options))
 }
 
 /** Like `setupBroker`, for a cluster. */
-export function setupCluster<Schemas extends SchemaDefinitions = never>(
-  options?: StartClusterOptions & { readonly schemas?: Schemas },
-): EmbeddedCluster<ContentWith<Schemas>> {
-  return setup('setupCluster', { beforeAll, afterAll }, () => startCluster<Schemas>(options))
+export function setupCluster<Schemas extends SchemaDefinitions = never, Seed extends SeedPath = never>(
+  options?: StartClusterOptions & { readonly schemas?: Schemas; readonly seed?: Seed | NoInfer<SeedPath> },
+): EmbeddedCluster<ContentWith<Schemas | Seed>> {
+  return setup('setupCluster', { beforeAll, afterAll }, () => startCluster<Schemas, Seed>(options))
 }

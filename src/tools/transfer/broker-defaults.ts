@@ -1,5 +1,10 @@
 /** Lists the broker options worth backing up: those that govern validation, durability and retention. */
 import { brokerSynonyms, optionsOf } from '../../config/options.js'
+import { DEMOTION_OPTION } from '../../metadata/demotion.js'
+import { WIPED_OPTION } from '../../metadata/registration/wipe-features.js'
+
+/** These options hold the internal state of the controller, so they are not saved. */
+export const STATE_OPTIONS: readonly string[] = ['auto.balance.state', DEMOTION_OPTION, WIPED_OPTION]
 
 const WITHOUT_OWN_OPTION = [
   'auto.create.topics.enable',

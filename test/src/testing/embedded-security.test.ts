@@ -4,7 +4,7 @@ import { startBroker, startCluster } from '#src/index.js'
 import { SCRAM_MECHANISMS } from '#src/metadata/scram-keys.js'
 import { plainClient } from '#src/security/sasl/plain.js'
 import { scramClient } from '#src/security/sasl/scram/client.js'
-import { parseAclRules } from '#src/testing/controls/acl-rules.js'
+import { parseAclRules } from '#src/tools/apply/file/acl-rules.js'
 
 import { creatableTopics } from '../../support/clients/creatable-topics.js'
 

@@ -11,7 +11,7 @@ import { AclOperation, AclResourceType, WILDCARD_PRINCIPAL } from '../../../meta
 import { abridged } from '../../../runtime/text.js'
 import { type Caller, type ClusterJudge, judgeBy } from '../../../security/acl/cluster-judge.js'
 import type { Client } from '../../client.js'
-import { type Acl, aclsOf, toAclFilter } from '../acls.js'
+import { type Acl, aclKey, aclsOf, toAclFilter } from '../acls.js'
 import { readAuthorizerSettings } from './authorizer-settings.js'
 
 export interface LockOut {
@@ -44,8 +44,8 @@ export async function findLockOut(
   const { superUsers, mayAllowEveryone, isDenied } = await readAuthorizerSettings(client)
 
   const before = aclsOf(response)
-  const gone = new Set(deleted.map(keyOf))
-  const after = [...before.filter(acl => !gone.has(keyOf(acl))), ...created.filter(isOfCluster)]
+  const gone = new Set(deleted.map(aclKey))
+  const after = [...before.filter(acl => !gone.has(aclKey(acl))), ...created.filter(isOfCluster)]
   const [allowedBefore, allowedAfter] = [before, after].map(acls => judgeBy(acls, mayAllowEveryone && !isDenied))
   const named = [...before, ...after].map(({ principal, host }) => ({ principal, address: host.split('/')[0]! }))
   const ordinary = (callers: readonly Caller[]) => callers.filter(({ principal }) => !superUsers?.includes(principal))
@@ -86,8 +86,4 @@ export async function findLockOut(
 function namesOf(callers: readonly Caller[]): string {
   const names = unique(callers.map(({ principal }) => principal))
   return names.includes(WILDCARD_PRINCIPAL) ? 'all users without an ACL of their own' : abridged(names)
-}
-
-function keyOf(acl: Acl): string {
-  return JSON.stringify(toAclFilter(acl))
 }

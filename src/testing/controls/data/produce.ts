@@ -4,6 +4,7 @@ import { groupBy } from '../../../base/lists.js'
 import { Place, suggestion } from '../../../base/place.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import type { ProducerIdentity } from '../../../coordinator/transaction/transaction-coordinator.js'
+import { parseTopic } from '../../../tools/apply/file/topic-input.js'
 import { batchFrom, checkRecords, ownProducerId } from './batches.js'
 import { applyTopics, existingTopic } from './create-topics.js'
 import type { RecordPosition } from './data-types.js'
@@ -12,7 +13,6 @@ import type { Operation } from './operation.js'
 import { PartitionRequests } from './partition-requests.js'
 import type { TopicRecords } from './record-input.js'
 import { findWarnings } from './record-warnings.js'
-import { parseTopic } from './topic-input.js'
 
 const EPOCH_MAX = 0x7ffe
 const REMEDIES = { newTimestamps: 'records without a timestamp', repartition: 'records without a partition' }

@@ -81,5 +81,5 @@ export interface RecordEncoding {
   readonly valueMessage?: string | undefined
 }
 
-/** The type of the keys and values that `records` returns: `any` if `schemas` was set, and otherwise `string`. */
+/** The type of the keys and values that `records` returns: `any` with `schemas` or `seed`, otherwise `string`. */
 export type ContentWith<Schemas> = [Schemas] extends [never] ? string : ReturnType<JSON['parse']>

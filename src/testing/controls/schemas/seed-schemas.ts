@@ -22,7 +22,8 @@ import {
   withSchemaId,
 } from './encode-records.js'
 import { lookupIn, retryingRegistry } from './own-registry.js'
-import { readSubjects, registerSubjects, type SeedSubjects, type SeedVersion } from './subjects.js'
+import { registerSubjects } from './register-subjects.js'
+import { readSubjects, type SeedSubjects, type SeedVersion } from './subjects.js'
 
 const AUTO: PartChoice = { decoding: 'auto' }
 /** A placeholder for schema ids, used until the schemas are registered. */
@@ -35,9 +36,9 @@ const FOREIGN_ID =
 type WriterOf = (version: SeedVersion) => { readonly schemaId: number; readonly schema: ParsedSchema }
 
 /** Reads the schemas and encodes the records. Rejects with TypeError. */
-export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed> {
+export async function withSchemas({ schemas, ...seed }: GivenSeed, earlier?: SeedSubjects): Promise<Seed> {
   const folder = seed.file === null ? '.' : dirname(seed.file)
-  const subjects = await readSubjects(schemas ?? {}, seed.place.at('schemas'), folder)
+  const subjects = await readSubjects(schemas ?? {}, seed.place.at('schemas'), folder, earlier)
   const topics: SeedTopic[] = []
   for (const input of seed.records) {
     const foreign = input.records.find(({ pending }) => pending?.fields.get('schemaCluster')?.startsWith('"'))
@@ -50,26 +51,27 @@ export async function withSchemas({ schemas, ...seed }: GivenSeed): Promise<Seed
     return encoded
   }
   const records = await encodeAll(topics, version => ({ schemaId: PLACEHOLDER_ID, schema: version.file.schema }))
-  if (schemas === undefined) return { ...seed, records, schemas: null }
+  if (schemas === undefined) return { ...seed, subjects, records, schemas: null }
   const register: SeedSchemas['register'] = async (operation, registry, history) => {
     const retrying = retryingRegistry(operation, registry)!
     const request: RegistryAccess['request'] = (...call) =>
       retrying.request(...call).finally(() => operation.restartTimeout())
     const registered = await registerSubjects({ ...registry(), request }, subjects, history)
-    const ready = topics.filter(({ used }) => [...used].every(version => registered.has(version)))
+    const ready = topics.filter(({ used }) => [...used].every(version => registered.has(version.key)))
     // A version may have inherited an encryption rule from an earlier version, or from a config of the registry.
     const encrypted = new Map<SeedVersion, ParsedSchema>()
     for (const version of new Set(ready.flatMap(({ used }) => [...used]))) {
-      const schema = await lookupIn({ request }).byId(registered.get(version)!.id, version.subject)
+      const schema = await lookupIn({ request }).byId(registered.get(version.key)!.id, version.subject)
       if (refusesEncoding(schema)) encrypted.set(version, schema)
     }
     return encodeAll(ready, version => ({
-      schemaId: registered.get(version)!.id,
+      schemaId: registered.get(version.key)!.id,
       schema: encrypted.get(version) ?? version.file.schema,
     }))
   }
   return {
     ...seed,
+    subjects,
     records,
     schemas: { register, topics: topics.filter(each => each.used.size > 0).map(each => each.name) },
   }

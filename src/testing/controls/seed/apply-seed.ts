@@ -1,7 +1,6 @@
 import { TimeoutError } from '../../../base/errors.js'
 import type { Broker } from '../../../broker/create-broker.js'
 import type { BrokerConfig } from '../../../config/broker-config.js'
-import type { ConfigMap } from '../../../config/layers.js'
 import { validateTopicConfigs } from '../../../config/resource-checks.js'
 import { topicConfigOf } from '../../../config/topic-config.js'
 import { isSystemTopic } from '../../../controller/internal-topics.js'
@@ -9,17 +8,19 @@ import type { ImportWarning } from '../../../kafka-client/imports/import-check.j
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { counted, printable } from '../../../runtime/text.js'
+import type { InputTopic } from '../../../tools/apply/file/topic-input.js'
+import { readPassword } from '../../../tools/apply/file/user-input.js'
+import { type Step, stepsOf } from '../../../tools/apply/plan.js'
 import { checkRecords } from '../data/batches.js'
-import { applyTopics, checkTopics, existingTopic, type Mode } from '../data/create-topics.js'
+import { applyTopics, existingTopic, planFor, runSteps } from '../data/create-topics.js'
 import type { SchemaSupport } from '../data/encoding-input.js'
 import { NotYet, Operation } from '../data/operation.js'
 import type { TopicRecords } from '../data/record-input.js'
 import { findWarnings } from '../data/record-warnings.js'
-import type { InputTopic } from '../data/topic-input.js'
 import type { Seed } from './seed.js'
-import { applyAccess, checkAccess } from './seed-access.js'
-import { compareTopic, createConfigs } from './seed-configs.js'
+import { checkAccess, findOtherPasswords } from './seed-access.js'
 import { SeedHistory, warn } from './seed-history.js'
+import { marksOf, newEntries, reportRest } from './seed-plan.js'
 import { markRecords, needsRecords, writeRecords } from './seed-records.js'
 
 export interface SeedTimeouts {
@@ -36,8 +37,7 @@ const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
  * what was deleted it brings back only topics. Resolves with the differences that remain, which it has logged.
  *
  * Every step is idempotent, even if several nodes run it at once. An invalid seed rejects with TypeError before
- * anything changes. Only an incompatible schema is detected later, during registration; by then, other schemas
- * may have been registered.
+ * anything changes.
  */
 export async function applySeed(
   seed: Seed,
@@ -45,8 +45,8 @@ export async function applySeed(
   registry: SchemaSupport['registry'],
   timeouts = TIMEOUTS,
 ): Promise<readonly string[]> {
-  const { topics, groups, config, users, acls } = seed
-  if (topics.length + groups.length + config.size + users.length + acls.length === 0 && !seed.schemas) return []
+  const marks = marksOf(seed)
+  if (seed.topics.length + marks.length === 0 && !seed.schemas) return []
   const title = seed.file === null ? 'creating topics and records' : `applying ${printable(seed.file)}`
   const begin = (timeoutMs: Millis): Operation => new Operation(title, brokers, { timeoutMs })
   return await begin(timeouts.stepMs).run(async operation => {
@@ -59,16 +59,20 @@ export async function applySeed(
     await operation.catchUp()
     const history = new SeedHistory(operation)
     await history.open()
-    // A cluster-wide config would change the topics that exist, and could shorten their retention.
-    const isEmpty = [...operation.image.topics.all()].every(({ name }) => isSystemTopic(name, operation.config))
-    const createAllConfigs = async (mode: Mode): Promise<ConfigMap> => {
-      for (const group of groups) await createConfigs(operation, history, [ResourceType.GROUP, group], mode)
-      const cluster = { name: '', config, place: seed.place }
-      return await createConfigs(operation, history, [ResourceType.BROKER, cluster], mode, isEmpty)
+    const limits = {
+      history,
+      mayConfigureCluster: [...operation.image.topics.all()].every(({ name }) => isSystemTopic(name, operation.config)),
+      otherPasswords: await findOtherPasswords(operation, seed.users),
     }
-    const absent = absentTopics(operation, seed)
+    const plan = () => planFor(operation, { ...seed, subjects: new Map(), owns: [] })
+    const first = plan().steps
+    // Most starts have nothing new, and then need not plan again for each attempt.
+    const planEntries = newEntries(first, limits).length === 0 ? () => [] : () => newEntries(plan().steps, limits)
     // A topic that differs from the seed may refuse or expire the seed's records, so they wait until it fits.
-    const unfit = new Set(topics.filter(topic => !compareTopic(operation, history, topic)).map(({ name }) => name))
+    const ofTopics = stepsOf(first, 'addPartitions', 'setConfigs').filter(
+      step => !('resource' in step) || step.resource === 'topic',
+    )
+    const unfit = new Set(ofTopics.map(({ name }) => name))
     const findMissing = (inputs: readonly TopicRecords[]) =>
       missingRecords(
         begin(timeouts.leadersMs),
@@ -76,7 +80,7 @@ export async function applySeed(
       )
     let missing = await findMissing(seed.records)
     checkAccess(operation, seed)
-    await check(operation, seed, await createAllConfigs('check'), missing)
+    await check(operation, seed, planEntries, missing)
 
     const encoded =
       seed.schemas && (await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry, history))
@@ -85,11 +89,10 @@ export async function applySeed(
     if (seed.schemas !== null)
       missing = await findMissing(encoded ?? seed.records.filter(({ topic }) => !seed.schemas!.topics.includes(topic)))
     operation.restartTimeout()
-    await createAllConfigs('apply')
-    await applyAccess(operation, history, seed)
+    await runSteps(operation, planEntries, 'apply')
+    await history.add(marks)
     const created = await applyTopics(operation, absentTopics(operation, seed))
-    // A client may have created a topic meanwhile, through a node that has no seed.
-    for (const topic of absent) if (!created.has(topic.name)) compareTopic(operation, history, topic)
+    reportRest(plan(), seed, limits)
 
     // Recheck which records the pre-existing topics lack. Since the first check, another node may have written them.
     const stillMissing = await findMissing(missing.filter(({ topic }) => !created.has(topic)))
@@ -173,14 +176,18 @@ function withStoreHint(problem: string): string {
   return `${problem} Pass tieredStorage: true, or start the node with --tiered-storage URL.`
 }
 
-/** `added` has the cluster-wide configs that the seed will set. */
 async function check(
   operation: Operation,
   seed: Seed,
-  added: ConfigMap,
+  planEntries: () => Step[],
   missing: readonly TopicRecords[],
 ): Promise<void> {
   const { config: current, image } = operation
+  const entries = planEntries()
+  for (const { user } of stepsOf(entries, 'setPassword')) readPassword(user)
+  await runSteps(operation, planEntries, 'check')
+  const ofCluster = stepsOf(entries, 'setConfigs').find(({ resource }) => resource === 'cluster')
+  const added = ofCluster?.fields.map(({ name, value }) => [name, value!] as const) ?? []
   const { config } = current.withDynamic(new Map([...current.clusterConfig, ...added]), current.brokerConfig)
   const inputs = new Map(missing.map(input => [input.topic, input]))
   for (const topic of seed.topics) {
@@ -199,7 +206,10 @@ async function check(
     if (expiry !== undefined) throw new TypeError(`${expiry.message}. To let them expire, set allowExpiry: true there`)
   }
   if (seed.file !== null) await waitForBrokers(operation, seed, config)
-  await checkTopics(operation, absentTopics(operation, seed))
+  const plan = () => planFor(operation, { topics: absentTopics(operation, seed) })
+  const [problem] = plan().problems
+  if (problem !== undefined) throw problem.place.error(problem.text)
+  await runSteps(operation, () => plan().steps, 'check')
 }
 
 /** Waits until there are enough brokers for the new topics. Other nodes of a new cluster may still be starting. */

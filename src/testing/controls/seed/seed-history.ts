@@ -11,9 +11,14 @@ import { shellWord } from '../../../runtime/text.js'
 import type { Operation } from '../data/operation.js'
 
 export const DELETED = 'not created, because it may have been deleted on purpose'
+/** Each report searches the file for its line, so thousands of them would delay the start. */
+const REPORTS_MAX = 100
 
 /** Names an entry of a seed in the cluster's marks. This is a stored format. `identity` must contain no secret. */
-export function markOf(kind: 'acl' | 'user' | 'config' | 'schema' | 'records', ...identity: unknown[]): string {
+export function markOf(
+  kind: 'acl' | 'user' | 'config' | 'quota' | 'schema' | 'records',
+  ...identity: unknown[]
+): string {
   return `${kind}:${createHash('sha256').update(JSON.stringify(identity)).digest('base64url').slice(0, 22)}`
 }
 
@@ -54,9 +59,13 @@ export class SeedHistory {
 
   /** Logs what was not applied, with the `ottla` command that applies it. `when` introduces the command. */
   report(place: Place, difference: string, command: readonly string[], when = 'To apply the seed, run'): void {
+    if (this.differences.length > REPORTS_MAX) return
     const listener = this.#operation.node.listeners.find(({ kind }) => kind === 'broker')
     const address = listener === undefined || command.includes('--registry') ? [] : ['-b', addressText(listener)]
-    const line = place.describe(`${difference}. ${when}: ottla ${[...command, ...address].map(shellWord).join(' ')}`)
+    const line =
+      this.differences.length === REPORTS_MAX
+        ? 'the seed has more differences: `ottla apply --dry-run` lists them all'
+        : place.describe(`${difference}. ${when}: ottla ${[...command, ...address].map(shellWord).join(' ')}`)
     this.differences.push(line)
     warn(this.#operation, line)
   }

@@ -9,8 +9,8 @@ import { existingTopic } from '../data/create-topics.js'
 import { NotYet, type Operation } from '../data/operation.js'
 import { type PartitionRequests, partitionsOf } from '../data/partition-requests.js'
 import type { InputRecord, TopicRecords } from '../data/record-input.js'
-import { AFTER_DELETION } from './seed-configs.js'
 import { markOf, type SeedHistory } from './seed-history.js'
+import { AFTER_DELETION } from './seed-plan.js'
 
 /*
  * A seed's records are written only once. The progress is read from the log itself:

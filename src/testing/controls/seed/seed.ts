@@ -1,26 +1,22 @@
-import type { CreateAclsRequest } from '#protocol/messages/create-acls.js'
 import { kindOf, Place } from '../../../base/place.js'
-import type { ConfigMap } from '../../../config/layers.js'
+import { type Definition, EMPTY_DEFINITION } from '../../../tools/apply/file/definition.js'
+import { parseGroups } from '../../../tools/apply/file/group-input.js'
+import { parseTopic, parseTopics } from '../../../tools/apply/file/topic-input.js'
 import type { SeedOptions } from '../data/data-types.js'
 import { type GivenOptions, hasAny, type SchemaSupport, WRITING_FIELDS } from '../data/encoding-input.js'
-import { type InputGroup, parseGroups } from '../data/group-config.js'
 import type { Operation } from '../data/operation.js'
 import { parseRecords, type TopicRecords } from '../data/record-input.js'
-import { type InputTopic, parseTopic, parseTopics } from '../data/topic-input.js'
+import type { SeedSubjects } from '../schemas/subjects.js'
 import type { SeedHistory } from './seed-history.js'
 
 /** The initial content of a cluster. It has passed all checks that need no running cluster. */
-export interface Seed {
+export interface Seed extends Definition {
   /** The path of the seed file; null if the seed comes from the options of `startBroker` or `startCluster`. */
   readonly file: string | null
   readonly place: Place
-  /** Dynamic configs of all brokers. */
-  readonly config: ConfigMap
-  /** All topics to create, including those that appear only under `records`. */
-  readonly topics: readonly InputTopic[]
-  readonly groups: readonly InputGroup[]
-  readonly users: readonly SeedUser[]
-  readonly acls: readonly SeedAcl[]
+  /** The sections that the file has, even if they list nothing. */
+  readonly sections: readonly string[]
+  readonly subjects: SeedSubjects
   /** The encoded records. Their schema ids are placeholders until `schemas.register` has run. */
   readonly records: readonly TopicRecords[]
   /** The topics whose records may be older than the retention. */
@@ -41,7 +37,7 @@ export interface SeedSchemas {
 }
 
 /** A seed whose schemas have not been read yet, and whose records may still need encoding. */
-export interface GivenSeed extends Omit<Seed, 'records' | 'schemas'> {
+export interface GivenSeed extends Omit<Seed, 'records' | 'schemas' | 'subjects'> {
   readonly records: readonly SeedRecords[]
   readonly schemas: unknown
 }
@@ -52,17 +48,6 @@ export interface SeedRecords extends TopicRecords {
   readonly optionsPlace: Place
 }
 
-export interface SeedUser {
-  readonly name: string
-  readonly password: string
-  readonly place: Place
-}
-
-export interface SeedAcl {
-  readonly creation: CreateAclsRequest['creations'][number]
-  readonly place: Place
-}
-
 const ENTRY_FIELDS = ['records', 'newTimestamps', 'allowExpiry', 'repartition', ...WRITING_FIELDS]
 
 type Sections = { readonly [N in keyof SeedOptions]?: unknown }
@@ -70,14 +55,15 @@ type Sections = { readonly [N in keyof SeedOptions]?: unknown }
 /** Builds a seed from start options such as `topics` and `records`. Rejects with TypeError if invalid. */
 export async function seedOfArguments(sections: Sections): Promise<Seed> {
   const place = new Place([])
-  return completeSeed({ file: null, place, config: new Map(), users: [], acls: [], ...parseContent(sections, place) })
+  return completeSeed({ ...EMPTY_DEFINITION, file: null, place, sections: [], ...parseContent(sections, place) })
 }
 
 /** Reads a seed's schemas and encodes its pending records. The codec is loaded only if the seed needs it. */
-export async function completeSeed(seed: GivenSeed): Promise<Seed> {
+export async function completeSeed(seed: GivenSeed, earlier?: SeedSubjects): Promise<Seed> {
   const isPending = ({ records }: SeedRecords): boolean => records.some(record => record.pending !== undefined)
-  if (seed.schemas === undefined && !seed.records.some(isPending)) return { ...seed, schemas: null }
-  return (await import('../schemas/seed-schemas.js')).withSchemas(seed)
+  if (seed.schemas === undefined && !seed.records.some(isPending))
+    return { ...seed, subjects: new Map(), schemas: null }
+  return (await import('../schemas/seed-schemas.js')).withSchemas(seed, earlier)
 }
 
 /** Validates the sections `topics`, `groups` and `records`. `unwrap` is first applied to each entry in `records`. */

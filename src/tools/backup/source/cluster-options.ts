@@ -3,28 +3,15 @@
  * DescribeConfigs on the cluster, so that refusal is only a note and does not fail the backup.
  */
 import { ErrorCode, errorName } from '#protocol/errors.js'
-import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
 import { sortedBy, unique } from '../../../base/lists.js'
 import { type ConfigEntry, configResource, SECRET_NAME } from '../../../kafka-client/admin/configs.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { checked, Failure, hasCode, isTemporary } from '../../../kafka-client/failure.js'
-import { DEMOTION_OPTION } from '../../../metadata/demotion.js'
-import { ResourceType } from '../../../metadata/image.js'
-import { WIPED_OPTION } from '../../../metadata/registration/wipe-features.js'
-import { brokerDefaultNames } from '../../transfer/broker-defaults.js'
+import { Failure, isTemporary } from '../../../kafka-client/failure.js'
+import { brokerDefaultNames, STATE_OPTIONS } from '../../transfer/broker-defaults.js'
 import type { Report } from '../../transfer/report.js'
 import type { SavedGroup } from '../../transfer/saved.js'
-import { readOptions } from '../../transfer/source/options.js'
+import { type Listing, listConfigResources, readOptions } from '../../transfer/source/options.js'
 import type { BackupManifest, SavedBrokerOptions } from '../format/manifest.js'
-
-/** These options hold the internal state of the controller, so they are not saved. */
-const STATE_OPTIONS = ['auto.balance.state', DEMOTION_OPTION, WIPED_OPTION]
-
-interface Listing {
-  /** The groups that have options, whether they exist or not. Null if the cluster cannot list them. */
-  readonly groups: readonly string[] | null
-  readonly subscriptions: readonly string[]
-}
 
 /**
  * Reads the options of brokers, groups and client metrics subscriptions. Pass null for `groups` to skip groups.
@@ -47,26 +34,11 @@ export async function readClusterOptions(
   }
 }
 
-async function listResources(client: Client, report: Report): Promise<Listing> {
-  const { BROKER, CLIENT_METRICS, GROUP } = ResourceType
-  try {
-    const request = { resourceTypes: [BROKER, CLIENT_METRICS, GROUP] }
-    const { configResources } = await client.retrying(async () =>
-      checked(await client.toAny(ListConfigResources, request), 'the cluster'),
-    )
-    const named = (type: number) =>
-      configResources.filter(one => one.resourceType === type).map(one => one.resourceName)
-    // Version 0 of this API lists only client metrics subscriptions. So if the response has no brokers, it says nothing
-    // about groups either.
-    return {
-      groups: named(BROKER).length > 0 ? named(GROUP) : null,
-      subscriptions: named(CLIENT_METRICS),
-    }
-  } catch (error) {
-    const isOld = hasCode(error, ErrorCode.UNSUPPORTED_VERSION)
-    if (!isOld) reportUnread('client metrics, and of groups that do not exist,', error, report)
+function listResources(client: Client, report: Report): Promise<Listing> {
+  return listConfigResources(client).catch(error => {
+    reportUnread('client metrics, and of groups that do not exist,', error, report)
     return { groups: null, subscriptions: [] }
-  }
+  })
 }
 
 async function readBrokerOptions(client: Client, report: Report): Promise<SavedBrokerOptions | null> {

@@ -3,13 +3,15 @@
 import { ErrorCode, errorName } from '#protocol/errors.js'
 import { ConsumerGroupHeartbeat } from '#protocol/messages/consumer-group-heartbeat.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { ListConfigResources } from '#protocol/messages/list-config-resources.js'
 import { batches } from '../../../base/lists.js'
 import { COPY_WRITER_OPTION, type CopyWriter, parseCopyWriter } from '../../../config/copy-writer.js'
 import { CONFIG_SOURCES } from '../../../config/describe.js'
 import { findOption } from '../../../config/options.js'
 import { MIN_ISR } from '../../../config/replica-defaults.js'
 import type { Client } from '../../../kafka-client/client.js'
-import { checked, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import { checked, hasCode, isTemporary, refusal } from '../../../kafka-client/failure.js'
+import { ResourceType } from '../../../metadata/image.js'
 import type { SavedTopic } from '../saved.js'
 
 const DAY_MS = 86_400_000
@@ -66,6 +68,33 @@ export async function readOptions(client: Client, kind: keyof typeof KINDS, name
     }
   }
   return { found, refusals, writers }
+}
+
+export interface Listing {
+  /** The groups that have options, whether they exist or not. Null if the cluster cannot list them. */
+  readonly groups: readonly string[] | null
+  readonly subscriptions: readonly string[]
+}
+
+export async function listConfigResources(client: Client): Promise<Listing> {
+  const { BROKER, CLIENT_METRICS, GROUP } = ResourceType
+  try {
+    const request = { resourceTypes: [BROKER, CLIENT_METRICS, GROUP] }
+    const { configResources } = await client.retrying(async () =>
+      checked(await client.toAny(ListConfigResources, request), 'the cluster'),
+    )
+    const named = (type: number) =>
+      configResources.filter(one => one.resourceType === type).map(one => one.resourceName)
+    // Version 0 of this API lists only client metrics subscriptions. So if the response has no brokers, it says nothing
+    // about groups either.
+    return {
+      groups: named(BROKER).length > 0 ? named(GROUP) : null,
+      subscriptions: named(CLIENT_METRICS),
+    }
+  } catch (error) {
+    if (!hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) throw error
+    return { groups: null, subscriptions: [] }
+  }
 }
 
 /** Whether the cluster runs Kafka 4.0 or later, or Ottla. */

@@ -7,7 +7,7 @@ import type { ClientSettings } from '#src/kafka-client/connections.js'
 import { accessOfFile } from '#src/kafka-client/dial-security.js'
 import { silentLogger } from '#src/runtime/logger.js'
 import { startConsole } from '#src/services/console/server.js'
-import type { AclRule } from '#src/testing/controls/control-types.js'
+import type { AclRule } from '#src/tools/apply/file/acl-types.js'
 import { plainLogin } from '../../../../support/clients/kafka-client.js'
 import { jsonOf } from '../../../../support/web-call.js'
 

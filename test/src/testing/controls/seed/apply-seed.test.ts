@@ -146,7 +146,7 @@ test('a topic that has had records gets none: after an edit, more partitions or 
   await kafka.nodes[0]!.call(1, DeleteRecords, { topics, timeoutMs: 30_000 })
   await apply(kafka.nodes, { topics: { t: 1 }, records })
   assert.deepEqual(await kafka.records('t'), [])
-  assert.match(kafka.warnings.join(), /the topic exists with 4 partitions, which it keeps/)
+  assert.match(kafka.warnings.join(), /the topic exists with 4 partitions, and none can be removed/)
 })
 
 test('a seed that the cluster would refuse changes nothing', async t => {

@@ -1,7 +1,4 @@
 import type { Place } from '../../../base/place.js'
-import { ResourceType } from '../../../metadata/image.js'
-import { setConfig } from './create-topics.js'
-import type { Operation } from './operation.js'
 import { type InputTopic, parseConfig } from './topic-input.js'
 
 /** A group id with its validated group configs. */
@@ -23,10 +20,4 @@ export function parseGroups(given: unknown, place: Place): InputGroup[] {
     const { config } = own.fields(definition ?? {}, ['config'])
     return { name: parseGroupId(name, own), config: parseConfig('group', config ?? {}, own.at('config')), place: own }
   })
-}
-
-/** Sets the configs of a group, which need not exist, and waits until the nodes have them. */
-export async function configureGroup(operation: Operation, group: InputGroup): Promise<void> {
-  await operation.retry(() => setConfig(operation, ResourceType.GROUP, group, 'apply'))
-  await operation.catchUp()
 }

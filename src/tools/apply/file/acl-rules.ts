@@ -1,14 +1,23 @@
 import type { CreateAclsRequest } from '#protocol/messages/create-acls.js'
-import { canonicalHost } from '../../config/ip-address.js'
+import { type Place, shown } from '../../../base/place.js'
+import { canonicalHost } from '../../../config/ip-address.js'
+import { type Acl, aclKey } from '../../../kafka-client/admin/acls.js'
 import {
   AclOperation,
   AclResourceType,
   CLUSTER_NAME,
   PatternType,
   PermissionType,
-} from '../../metadata/acl/acl-codes.js'
-import { findAclMistake, withoutIdlePairs } from '../../security/acl/mistakes.js'
-import type { AclOperationName, AclRule } from './control-types.js'
+} from '../../../metadata/acl/acl-codes.js'
+import { parseRange } from '../../../metadata/acl/acl-hosts.js'
+import { findAclMistake, withoutIdlePairs } from '../../../security/acl/mistakes.js'
+import type { AclOperationName, AclRule } from './acl-types.js'
+import { expectName } from './topic-input.js'
+
+export interface InputAcl {
+  readonly acl: Acl
+  readonly place: Place
+}
 
 type Creation = CreateAclsRequest['creations'][number]
 
@@ -33,6 +42,7 @@ const RESOURCES = {
   transactionalId: AclResourceType.TRANSACTIONAL_ID,
 } as const
 const PERMISSIONS = { deny: PermissionType.DENY, allow: PermissionType.ALLOW } as const
+const RULE_FIELDS = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host', 'force']
 
 /** Converts the option `acls` to Kafka ACLs. An invalid rule throws TypeError, as skipping it could allow too much. */
 export function parseAclRules(rules: readonly AclRule[]): Creation[] {
@@ -46,10 +56,63 @@ export function parseAclRules(rules: readonly AclRule[]): Creation[] {
   })
 }
 
-export function parseAclRule(rule: AclRule): Creation[] {
-  const known = ['user', ...Object.keys(PERMISSIONS), ...Object.keys(RESOURCES), 'host', 'force']
-  const unknown = Object.keys(rule).find(name => !known.includes(name))
-  if (unknown !== undefined) throw new Error(`${unknown} is not known; allowed are ${known.join(', ')}`)
+/** Validates the section `acls` of a file. */
+export function parseAcls(given: unknown, root: Place): InputAcl[] {
+  return root.list(given).flatMap((entry, index) => {
+    const place = root.at(index)
+    const rule = { ...place.fields(entry, RULE_FIELDS) }
+    for (const [field, value] of Object.entries(rule)) {
+      if (field === 'cluster' || field === 'force') rule[field] = place.at(field).flag(value)
+      else for (const name of [value].flat()) expectName(name, place.at(field))
+    }
+    const range = typeof rule.host === 'string' && rule.host.includes('/') ? parseRange(rule.host) : null
+    if (typeof range === 'string') throw place.at('host').error(shown(range))
+    try {
+      return parseAclRule(rule as unknown as AclRule).map(creation => ({ acl: toAcl(creation), place }))
+    } catch (error) {
+      throw place.error(shown((error as Error).message))
+    }
+  })
+}
+
+function toAcl({ resourcePatternType: patternType, ...rest }: Creation): Acl {
+  return { ...rest, patternType }
+}
+
+/** Returns the user and the resource of an ACL as a rule names them, such as `{ user: 'alice', topic: 'orders*' }`. */
+export function namesInAcl({ principal, resourceType, resourceName, patternType }: Acl): Record<string, string> {
+  const [kind = 'resource'] = entriesOf(RESOURCES).find(([, type]) => type === resourceType) ?? []
+  return {
+    user: principal.replace(/^User:/, ''),
+    [kind]: resourceName + (patternType === PatternType.PREFIXED ? '*' : ''),
+  }
+}
+
+/** Returns the rule that stands for exactly these ACLs of one user, host and resource. Null if no rule does. */
+export function toAclRule(acls: readonly Acl[]): AclRule | null {
+  const { user, cluster, ...resource } = namesInAcl(acls[0]!)
+  const permissions = entriesOf(PERMISSIONS).flatMap(([kind, type]) => {
+    const codes = acls.filter(acl => acl.permissionType === type).map(acl => acl.operation)
+    const names = entriesOf(OPERATIONS).flatMap(([name, code]) => (codes.includes(code) ? [name] : []))
+    return names.length === 0 ? [] : [[kind, names.length === 1 ? names[0] : names]]
+  })
+  const { host } = acls[0]!
+  const others = { ...resource, ...(cluster && { cluster: true }), ...(host !== '*' && { host }) }
+  const plain: AclRule = { user, ...Object.fromEntries(permissions), ...others }
+  const keysOf = (some: readonly Acl[]) => some.map(aclKey).sort().join()
+  const isExact = (rule: AclRule): boolean => {
+    try {
+      return keysOf(parseAclRule(rule).map(toAcl)) === keysOf(acls)
+    } catch {
+      return false
+    }
+  }
+  return [plain, { ...plain, force: true }].find(isExact) ?? null
+}
+
+function parseAclRule(rule: AclRule): Creation[] {
+  const unknown = Object.keys(rule).find(name => !RULE_FIELDS.includes(name))
+  if (unknown !== undefined) throw new Error(`${unknown} is not known; allowed are ${RULE_FIELDS.join(', ')}`)
   const client = {
     principal: principalOfUser(nameOf('user', rule.user)),
     host: canonicalHost(nameOf('host', rule.host ?? '*')),

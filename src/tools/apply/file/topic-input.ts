@@ -18,6 +18,8 @@ export interface InputTopic {
 }
 
 const REPLICAS_MAX = 0x7fff
+/** The maximum length of a name. It stays below the 32767 bytes that a string in a Kafka request can hold. */
+const NAME_BYTES_MAX = 32_000
 
 /** Validates the user's `TopicDefinitions`, and converts them to a list. */
 export function parseTopics(given: unknown, place: Place): InputTopic[] {
@@ -74,4 +76,9 @@ export function parseConfig(scope: 'topic' | 'broker' | 'group', given: unknown,
     config.set(name, converted.text)
   }
   return config
+}
+
+export function expectName(name: unknown, place: Place): string {
+  if (Buffer.byteLength(place.text(name)) > NAME_BYTES_MAX) throw place.error(`longer than ${NAME_BYTES_MAX} bytes`)
+  return name as string
 }

@@ -1,0 +1,100 @@
+/** Reads the subjects of a registry, and finds the versions of a definition among them. */
+import { mapConcurrently } from '../../base/concurrency.js'
+import { HttpError } from '../../base/http.js'
+import { entryOf, unique } from '../../base/lists.js'
+import type { Place } from '../../base/place.js'
+import { findVersion } from '../../serde/registry/register.js'
+import { callRegistry, nullFor, type RegistryAccess } from '../../serde/registry/registry-calls.js'
+import {
+  configPath,
+  listVersions,
+  readAllVersions,
+  readLevel,
+  readVersion,
+  subjectNames,
+} from '../../serde/registry/subjects.js'
+import type { NewVersion, Registered, Version } from '../../serde/registry/types.js'
+import { type Definition, type InputVersion, inDependencyOrder } from './file/definition.js'
+import { Ownership } from './file/ownership.js'
+import type { RegistryState, SubjectState } from './plan.js'
+
+export async function readRegistry(registry: RegistryAccess | null, wanted: Definition): Promise<RegistryState> {
+  const owns = new Ownership(wanted.owns)
+  const ordered = inDependencyOrder(wanted.subjects)
+  if (registry === null || (ordered.length === 0 && !owns.hasSome('schemas')))
+    return { subjects: new Map(), registered: new Map() }
+
+  const listed = await subjectNames(registry, '', false)
+  const known = listed.length === 0 ? new Map<string, Version[]>() : await readAllVersions(registry)
+  const needed = [...ordered.map(({ subject }) => subject), ...listed.filter(name => owns.has('schemas', name))]
+  const subjects = new Map<string, SubjectState>([...known].map(([name, versions]) => [name, { versions }]))
+  // Ask for each subject that the lists lack, because they silently omit those that the user may not see.
+  await mapConcurrently(unique(needed), async name => {
+    const { level = null, place } = wanted.subjects.get(name) ?? {}
+    const read = async (): Promise<SubjectState> => {
+      // The versions come first. Another node with the same seed sets the level before it registers a version.
+      const versions = known.get(name) ?? (await readVersions(registry, name))
+      if (level === null && !owns.has('schemas', name)) return { versions }
+      const config = await callRegistry<object>(registry, 'GET', configPath(name)).catch(nullFor(404))
+      if (config !== null) return { versions, config }
+      return { versions, inheritedLevel: level && (await readLevel(registry, name)).level }
+    }
+    subjects.set(name, await (place ? refusedAt(place, read()) : read()))
+  })
+
+  const registered = new Map<string, Registered>()
+  const lookups = new Map<string, Promise<void>>()
+  const lookUp = (version: InputVersion): Promise<void> =>
+    entryOf(lookups, version.key, async () => {
+      for (const { target } of version.uses) await lookUp(target)
+      const request = toNewVersion(version, registered)
+      const found =
+        request && (await refusedAt(version.place, findIn(registry, subjects.get(version.subject)!, version, request)))
+      if (found) registered.set(version.key, found)
+    })
+  await mapConcurrently(ordered, lookUp)
+  return { subjects, registered }
+}
+
+async function readVersions(registry: RegistryAccess, subject: string): Promise<Version[]> {
+  const numbers = (await listVersions(registry, subject, false).catch(nullFor(404))) ?? []
+  return mapConcurrently(numbers, number => readVersion(registry, subject, number))
+}
+
+/** Most versions are stored as we would send them. For the others, only the registry knows what it regards as equal. */
+async function findIn(
+  registry: RegistryAccess,
+  { versions }: SubjectState,
+  version: InputVersion,
+  request: NewVersion,
+) {
+  if (versions.length === 0) return null
+  const referencesOf = ({ references = [] }: NewVersion) =>
+    JSON.stringify(references.map(({ name, subject, version }) => [name, subject, version]))
+  const text = version.isImport ? version.text : version.parse().text
+  const same = versions.findLast(
+    one => one.schema === text && one.type === request.type && referencesOf(one) === referencesOf(request),
+  )
+  const find = (normalize: boolean) => findVersion(registry, version.subject, { ...request, normalize })
+  return same ?? (await find(false)) ?? (await find(true))
+}
+
+/** Builds the request for a version. Returns null while one of its references is not registered. */
+export function toNewVersion(
+  { type, text, uses }: InputVersion,
+  registered: RegistryState['registered'],
+): NewVersion | null {
+  const references = uses.map(({ name, subject, target }) => ({
+    name,
+    subject,
+    version: registered.get(target.key)?.version ?? 0,
+  }))
+  return references.every(({ version }) => version > 0) ? { type, schema: text, references } : null
+}
+
+/** Turns the registry's refusal into a TypeError with the place in the file. */
+export function refusedAt<T>(place: Place, work: Promise<T>): Promise<T> {
+  return work.catch((error: unknown) => {
+    throw error instanceof HttpError && error.status < 500 ? place.error(error.message) : error
+  })
+}
