@@ -16,6 +16,8 @@ import type { SubjectDetail, SubjectLevel, SubjectList, SubjectVersion, Usage, V
 
 const CALLS_AT_ONCE = 5
 const PAGE_SIZE = 1000
+/** The statuses of a registry that cannot list something, or does not let this user do so. */
+const NOT_LISTED = [400, 403, 404, 405, 422, 502]
 /** About this many schemas of a page cost as much as one more request. */
 const SCHEMAS_PER_CALL = 20
 
@@ -67,7 +69,7 @@ export async function readAllVersions(registry: RegistryAccess, isLatestOnly = f
   const all = new Map<string, Version>()
   for (let offset = 0; ;) {
     const path = `/schemas?subjectPrefix=:*:&latestOnly=${isLatestOnly}&limit=${PAGE_SIZE}&offset=${offset}`
-    const page = await getList<RegisteredSchema>(registry, path).catch(nullFor(400, 403, 404, 405, 422, 502))
+    const page = await getList<RegisteredSchema>(registry, path).catch(nullFor(...NOT_LISTED))
     if (page === null) return new Map()
     const { size } = all
     for (const one of page) all.set(`${one.version} ${one.subject}`, toVersion(one.subject!, one))
@@ -79,6 +81,18 @@ export async function readAllVersions(registry: RegistryAccess, isLatestOnly = f
       )
     offset += page.length
   }
+}
+
+/** Returns a function that reads a subject's own config, or null. Ottla's registry tells all of them at once. */
+export async function configReader(registry: RegistryAccess): Promise<(subject: string) => Promise<object | null>> {
+  const all = await getList<{ subject: string; config: object }>(registry, '/ottla/configs').catch(
+    nullFor(...NOT_LISTED),
+  )
+  const known = all && new Map(all.map(({ subject, config }) => [subject, config]))
+  return async subject =>
+    known
+      ? (known.get(subject) ?? null)
+      : callRegistry<object>(registry, 'GET', configPath(subject)).catch(nullFor(404))
 }
 
 export async function readSubject(registry: RegistryAccess, subject: string): Promise<SubjectDetail> {

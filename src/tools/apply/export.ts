@@ -12,10 +12,9 @@ import { toAclRule } from './file/acl-rules.js'
 import { EMPTY_DEFINITION } from './file/definition.js'
 import { parseOwns, type Section } from './file/ownership.js'
 import { looksLikePattern, quotaKey } from './file/quota-input.js'
-import { readBrokerValues } from './losses.js'
 import { type ConfigScope, isBookkeeping, isManaged } from './managed.js'
 import type { ClusterState, Configs } from './plan.js'
-import { readCluster } from './read-cluster.js'
+import { readBrokerValues, readCluster } from './read-cluster.js'
 
 export interface Exported {
   /** The content of the file. Its maps are sorted. It has no `owns`, because only a person can decide on that. */

@@ -1,20 +1,19 @@
 /** Finds out what the steps of a plan do to the records of existing topics. What cannot be read counts as a loss. */
 import { groupBy, sum, unique } from '../../base/lists.js'
 import { readLogDirs } from '../../kafka-client/admin/brokers.js'
-import { configResource, parseRetentionLimit } from '../../kafka-client/admin/configs.js'
+import { parseRetentionLimit } from '../../kafka-client/admin/configs.js'
 import { listGroups, offsetsOfGroups } from '../../kafka-client/admin/group-list.js'
 import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
 import { KEYS_MOVE } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
-import { nullIfFailure } from '../../kafka-client/failure.js'
 import { EARLIEST, LATEST, type Offsets } from '../../kafka-client/offsets.js'
 import { findTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
 import { wallTime } from '../../runtime/node/real-time.js'
 import { abridged, counted, durationText, sizeText } from '../../runtime/text.js'
 import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
 import { type Step, stepsOf } from './plan.js'
-import { readConfigs } from './read-cluster.js'
+import { readBrokerValues, readConfigs } from './read-cluster.js'
 
 /** A mark beside a step. */
 export interface Warning {
@@ -111,7 +110,9 @@ async function readReaders(client: Client): Promise<(topic: string) => string> {
   }
 }
 
-/** Works out the rules of each topic before and after the steps. A cluster-wide config applies unless it has its own. */
+/**
+ * Works out the rules of each topic before and after the steps. A cluster-wide config applies unless it has its own.
+ */
 async function readRuleChanges(
   client: Client,
   steps: readonly Step<'setConfigs'>[],
@@ -153,13 +154,6 @@ async function readBrokerDefaults(client: Client): Promise<{ [Rule in keyof Rule
     'retention.ms': inMs('ms', 1) ?? inMs('minutes', 60_000) ?? inMs('hours', 3_600_000),
     'retention.bytes': values.get('log.retention.bytes'),
   }
-}
-
-/** Reads the configs of one broker. The result is empty if that fails. */
-export async function readBrokerValues(client: Client): Promise<ReadonlyMap<string, string>> {
-  const { brokers } = await client.metadata([])
-  const entries = await configResource(client, 'broker', String(brokers[0]?.nodeId)).read().catch(nullIfFailure)
-  return new Map(entries?.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
 }
 
 async function judgeRules(

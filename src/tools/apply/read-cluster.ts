@@ -6,14 +6,14 @@ import { ErrorCode } from '#protocol/errors.js'
 import { groupBy, unique } from '../../base/lists.js'
 import { CONFIG_SOURCES } from '../../config/describe.js'
 import { findAcls } from '../../kafka-client/admin/acls.js'
-import { describeConfigs, RESOURCE_TYPES } from '../../kafka-client/admin/configs.js'
+import { configResource, describeConfigs, RESOURCE_TYPES } from '../../kafka-client/admin/configs.js'
 import { mirrorOfTopic } from '../../kafka-client/admin/mirror-marks.js'
 import { allQuotas, quotaOwner } from '../../kafka-client/admin/quotas.js'
 import { moving } from '../../kafka-client/admin/reassignments.js'
 import { SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import { credentials } from '../../kafka-client/admin/users.js'
 import type { Client } from '../../kafka-client/client.js'
-import { checked, fallback } from '../../kafka-client/failure.js'
+import { checked, fallback, nullIfFailure } from '../../kafka-client/failure.js'
 import { findTopics, nameOf } from '../../kafka-client/partitions.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
 import { listConfigResources } from '../transfer/source/options.js'
@@ -76,9 +76,11 @@ async function readTopics(client: Client, wanted: Definition, owns: Ownership): 
   // The list of all topics silently lacks those that the user may not see. A request by name is refused instead.
   const others = wanted.topics.map(({ name }) => name).filter(name => !all.has(name))
   for (const topic of await findTopics(client, others)) all.set(topic.name, topic)
+  const schemasTopic = owns.hasSome('topics') ? (await readBrokerValues(client)).get('registry.topic') : undefined
   const topics = [...all.values()].map(topic => ({
     ...topic,
-    isInternal: topic.isInternal || topic.name === SCHEMAS_TOPIC || mirrorOfTopic(topic.name) !== null,
+    isInternal:
+      topic.isInternal || [SCHEMAS_TOPIC, schemasTopic].includes(topic.name) || mirrorOfTopic(topic.name) !== null,
   }))
 
   const owned = topics.filter(({ name, isInternal }) => !isInternal && owns.has('topics', name)).map(({ name }) => name)
@@ -135,4 +137,11 @@ export async function readConfigs(
     found.set(result.resourceName, { own, inherited })
   }
   return found
+}
+
+/** Reads the configs of one broker. The result is empty if that fails. */
+export async function readBrokerValues(client: Client): Promise<ReadonlyMap<string, string>> {
+  const { brokers } = await client.metadata([])
+  const entries = await configResource(client, 'broker', String(brokers[0]?.nodeId)).read().catch(nullIfFailure)
+  return new Map(entries?.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])))
 }

@@ -2,11 +2,11 @@
 import { mapConcurrently } from '../../base/concurrency.js'
 import { HttpError } from '../../base/http.js'
 import { entryOf, unique } from '../../base/lists.js'
-import type { Place } from '../../base/place.js'
+import { Place } from '../../base/place.js'
 import { findVersion } from '../../serde/registry/register.js'
-import { callRegistry, nullFor, type RegistryAccess } from '../../serde/registry/registry-calls.js'
+import { nullFor, type RegistryAccess } from '../../serde/registry/registry-calls.js'
 import {
-  configPath,
+  configReader,
   listVersions,
   readAllVersions,
   readLevel,
@@ -26,20 +26,27 @@ export async function readRegistry(registry: RegistryAccess | null, wanted: Defi
 
   const listed = await subjectNames(registry, '', false)
   const known = listed.length === 0 ? new Map<string, Version[]>() : await readAllVersions(registry)
-  const needed = [...ordered.map(({ subject }) => subject), ...listed.filter(name => owns.has('schemas', name))]
+  const needed = unique([...ordered.map(({ subject }) => subject), ...listed.filter(name => owns.has('schemas', name))])
   const subjects = new Map<string, SubjectState>([...known].map(([name, versions]) => [name, { versions }]))
+  const readAt = <T>(name: string, reading: Promise<T>) =>
+    refusedAt(wanted.subjects.get(name)?.place ?? new Place(['schemas', name]), reading)
   // Ask for each subject that the lists lack, because they silently omit those that the user may not see.
-  await mapConcurrently(unique(needed), async name => {
-    const { level = null, place } = wanted.subjects.get(name) ?? {}
-    const read = async (): Promise<SubjectState> => {
-      // The versions come first. Another node with the same seed sets the level before it registers a version.
-      const versions = known.get(name) ?? (await readVersions(registry, name))
-      if (level === null && !owns.has('schemas', name)) return { versions }
-      const config = await callRegistry<object>(registry, 'GET', configPath(name)).catch(nullFor(404))
-      if (config !== null) return { versions, config }
-      return { versions, inheritedLevel: level && (await readLevel(registry, name)).level }
-    }
-    subjects.set(name, await (place ? refusedAt(place, read()) : read()))
+  await mapConcurrently(
+    needed.filter(name => !known.has(name)),
+    async name => {
+      subjects.set(name, { versions: await readAt(name, readVersions(registry, name)) })
+    },
+  )
+
+  // The levels come after the versions, because another node with the same seed sets a level before it registers.
+  const withLevel = needed.filter(name => wanted.subjects.get(name)?.level || owns.has('schemas', name))
+  const readConfig = withLevel.length === 0 ? null : await configReader(registry)
+  await mapConcurrently(withLevel, async name => {
+    const { versions } = subjects.get(name)!
+    const config = await readAt(name, readConfig!(name))
+    const inheritedLevel =
+      config === null && wanted.subjects.get(name)?.level ? (await readLevel(registry, name)).level : null
+    subjects.set(name, { versions, inheritedLevel, ...(config && { config }) })
   })
 
   const registered = new Map<string, Registered>()

@@ -174,7 +174,9 @@ async function reviewUsers(
   }
 }
 
-/** Marks configs that would have no effect. That depends only on their names, so one request for each kind is enough. */
+/**
+ * Marks configs that would have no effect. That depends only on their names, so one request for each kind is enough.
+ */
 async function reviewConfigs(client: Client, steps: readonly Step[], found: Review): Promise<void> {
   const kinds = groupBy(stepsOf(steps, 'setConfigs', 'createTopic'), step =>
     step.type === 'setConfigs' ? step.resource : 'topic',

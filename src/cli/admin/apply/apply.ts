@@ -47,7 +47,8 @@ export async function apply(session: AdminSession, flags: Flags, paths: readonly
 
   const lines = [...(await planLines(changes)), '', `Plan ${id}: ${countChanges(changes)}.`]
   if (!flags.json) await terminal.print(lines)
-  const action = `apply ${counted(steps.length, 'change')}${losses.length > 0 ? `, and lose records of ${abridged(losses)}` : ''}`
+  const loss = losses.length > 0 ? `, and lose records of ${abridged(losses)}` : ''
+  const action = `apply ${counted(steps.length, 'change')}${loss}`
   let applied = 0
   try {
     if (flags.plan !== undefined && flags.plan !== id)
@@ -73,9 +74,7 @@ export async function apply(session: AdminSession, flags: Flags, paths: readonly
       applied += done.length
       terminal.progress(`${applied} of ${steps.length} changes applied`)
     }).catch((error: unknown) => {
-      terminal.note(
-        `Stopped after ${applied} of ${counted(steps.length, 'change')}. The next plan has the rest.`,
-      )
+      terminal.note(`Stopped after ${applied} of ${counted(steps.length, 'change')}. The next plan has the rest.`)
       throw error
     })
     await expectApplied(session, wanted, options, steps)

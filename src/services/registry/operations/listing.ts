@@ -6,6 +6,7 @@ import { LATEST, type SchemaVersion } from '../../../serde/registry/state/subjec
 import { contextOf, DEFAULT_CONTEXT, hasPrefix, splitSubject } from '../../../serde/registry/state/subject-name.js'
 import type { RegistryCall } from './call.js'
 import { errors } from './errors.js'
+import { type Config, configOf } from './settings.js'
 
 /** A lazy result list. It yields undefined for each non-match, so that the caller can pause during a long search. */
 export type Listing<T> = Iterable<T | undefined>
@@ -74,6 +75,15 @@ export function* listSchemas({ state, access }: RegistryCall, search: SchemaSear
       const matches = search.ruleType === '' || allRules(version.ruleSet).some(({ type }) => type === search.ruleType)
       yield matches ? { version, aliases } : undefined
     }
+  }
+}
+
+/** Lists the subjects and contexts that have a config of their own. */
+export function* listConfigs(call: RegistryCall): Listing<{ readonly subject: string; readonly config: Config }> {
+  for (const subject of call.state.configs.keys()) {
+    yield subject !== null && call.access.allows('DESCRIBE', subject)
+      ? { subject, config: configOf(call, subject) }
+      : undefined
   }
 }
 

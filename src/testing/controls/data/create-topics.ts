@@ -61,7 +61,9 @@ export async function createTopics(operation: Operation, topics: readonly InputT
   await applyTopics(operation, topics, () => plan().steps)
 }
 
-/** Carries out a plan, by default to create missing topics, and waits for new leaders. Returns the topics it created. */
+/**
+ * Carries out a plan, by default to create missing topics, and waits for new leaders. Returns the topics it created.
+ */
 export async function applyTopics(
   operation: Operation,
   topics: readonly InputTopic[],

@@ -120,7 +120,9 @@ function withKey<T extends Omit<InputVersion, 'key'>>(version: T): T & { readonl
   return { ...version, key: hash('sha256', identity, 'base64') }
 }
 
-/** Makes a version of each imported file. Like Confluent's serializers, it takes the name of the import as the subject. */
+/**
+ * Makes a version of each imported file. Like Confluent's serializers, it takes the name of the import as the subject.
+ */
 async function importsOf(
   parent: string,
   { type, references, uses }: SchemaFile,

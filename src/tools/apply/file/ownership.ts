@@ -1,4 +1,6 @@
-/** The section `owns` of a file: the part of the cluster from which `--prune` may remove what the file does not list. */
+/**
+ * The section `owns` of a file: the part of the cluster from which `--prune` may remove what the file does not list.
+ */
 import type { Place } from '../../../base/place.js'
 import { OWNER_FIELDS } from './quota-input.js'
 
