@@ -445,10 +445,10 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       load: 'cpu',
     },
     cli: {
-      question: 'Do the commands for topics, groups and users work with Apache Kafka?',
-      guards: ['src/cli/admin', 'src/cli/connection', 'src/kafka-client'],
-      short: { '--short': 130 },
-      inTurn: { '': 240 },
+      question: 'Do the commands for topics, groups and users, and `apply`, work with Apache Kafka?',
+      guards: ['src/cli/admin', 'src/cli/connection', 'src/kafka-client', 'src/tools/apply'],
+      short: { '--short': 160 },
+      inTurn: { '': 360 },
       load: 'cpu',
     },
     chart: {

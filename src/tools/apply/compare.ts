@@ -56,6 +56,12 @@ function rankOf(step: Step): number {
   // A quota or a level that the file lacks stays until the end, because it may be needed until then.
   const isRemoval = step.action === 'delete' && (step.type === 'setQuotas' || step.type === 'setLevel')
   if (isRemoval) return ORDER.indexOf('deleteVersion') - (step.type === 'setQuotas' ? 0.2 : 0.1)
+  // A topic gets its own retention before the cluster's changes, and gives it up afterwards. So it never has a default
+  // that was not meant for it.
+  if (step.type === 'setConfigs') {
+    const isReset = step.fields.every(({ value }) => value === null)
+    return ORDER.indexOf(step.type) + (step.resource === 'cluster' ? 0.25 : isReset ? 0.5 : 0)
+  }
   if (step.type !== 'createAcl' && step.type !== 'deleteAcl') return ORDER.indexOf(step.type)
   // Steps that take permissions away come first, so that nobody has more in between than before and afterwards. The
   // ACLs of the cluster resource come last, because they decide whether we may go on.

@@ -210,7 +210,12 @@ async function judgeRules(
         `A new cleanup policy: of ${recordsText(records)}, only the last of each key stays. Records without a key are refused.`,
         records,
       )
-    } else if (before.compacts && !after.compacts) warn('A new cleanup policy: the topic is no longer compacted.', 0)
+    } else if (after.policy !== before.policy && warnings.length === 0) {
+      warn(
+        `A new cleanup policy: ${before.compacts && !after.compacts ? 'the topic is no longer compacted' : 'it deletes no more than before'}.`,
+        0,
+      )
+    }
     if (before.isTiered && !after.isTiered)
       warn('Turns tiered storage off, which deletes the records that are only in the object store.', records)
     return warnings

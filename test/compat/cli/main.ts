@@ -10,16 +10,20 @@ import { UNVERIFIED } from '../../support/hanging-transaction.js'
 import { eventually } from '../../support/wait.js'
 import { singleKafka } from '../disk/single-kafka.js'
 import { installPrograms } from '../mixed/programs.js'
+import { checkApply } from './apply.js'
 import { checkJavaClients } from './java-clients.js'
 import { checkShells } from './shells.js'
 import { checkElectionOnKafka } from './unclean-election.js'
 
 export const suite = defineSuite({
   about: 'Runs the commands of docs/use/cli.md against Apache Kafka, and their completion in real shells.',
-  flags: { short: toggle('leave out the unclean election, which needs a second cluster of Kafka') },
+  flags: {
+    short: toggle('leave out the unclean election, which needs another cluster of Kafka, and apply fewer random files'),
+  },
   install: installPrograms,
   async run(context, { flags }) {
     await part(context, '', checkOnOneNode)
+    await part(context, '', inner => checkApply(inner, flags.short ? 3 : 40))
     if (!flags.short) await checkElectionOnKafka(context)
   },
 })

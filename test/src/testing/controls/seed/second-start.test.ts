@@ -41,6 +41,19 @@ test('configs that an operator has removed stay removed', async t => {
   }
 })
 
+test('a quota is created once, and the reported command restores it', async t => {
+  const seed = { quotas: [{ user: 'a', client: '<default>', producer_byte_rate: '1KiB', consumer_byte_rate: 5 }] }
+  const kafka = await restarted(t, seed, ['configs unset --user a --client <default> producer_byte_rate -y'])
+  assert.match(await kafka.ok('quotas'), /^(?!.*producer).*consumer_byte_rate +5/s)
+  assert.match(kafka.reports.join(), /ottla configs set --user a --client '<default>' producer_byte_rate=1024/)
+})
+
+test('a password from a variable is needed only to create its user', async t => {
+  const seed = { users: { alice: { env: 'OTTLA_TEST_UNSET' } } }
+  await assert.rejects(seededBroker(t).start(seed), /users\.alice\.env: the variable OTTLA_TEST_UNSET is not set/)
+  assert.deepEqual((await restarted(t, ALICE, [], seed)).reports, [])
+})
+
 test('a new cluster-wide config does not shorten the retention of existing topics', async t => {
   const kafka = await restarted(t, { topics: ['t'] }, [], { config: { 'log.retention.ms': '1d' } })
   assert.doesNotMatch(await kafka.ok('configs list --cluster'), /86400000/)

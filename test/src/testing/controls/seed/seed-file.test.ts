@@ -10,6 +10,8 @@ const YAML = `topics:
 users: { alice: 007 }
 acls:
   - { user: alice, allow: [read], topic: a*, cluster: true }
+quotas: [{ user: 007, client: <default>, producer_byte_rate: 1MiB }]
+owns: { topics: [a*, '!ab'], acls: [{ cluster: true }] }
 records:
   c:
     - 1.10

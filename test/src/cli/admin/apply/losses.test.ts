@@ -1,0 +1,125 @@
+/** What the plan says about records, and what `--yes` permits. */
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { answering, brokerForFiles } from './files.js'
+
+const DAY_MS = 86_400_000
+const aged = (days: number) => ({ key: 'k', value: 'x'.repeat(1000), timestamp: Date.now() - days * DAY_MS })
+
+/** The topic `t` has records that are 5, 3 and 0 days old. */
+async function withRecords(t: TestContext, config: Record<string, string | boolean> = {}, options = {}) {
+  const broker = await brokerForFiles(t, {
+    topics: { t: { config }, empty: 1 },
+    records: { t: [aged(5), aged(3), aged(0)] },
+    ...options,
+  })
+  const warningsOf = async (text: string, flags = '') => {
+    const { stdout, status, stderr } = await broker.run(`apply ${broker.file(text)} --dry-run --json${flags}`)
+    assert.equal(status, 4, stderr)
+    const warnings: { text: string; losesRecordsOf: string | null }[] = JSON.parse(stdout).changes.flatMap(
+      ({ warnings }: never) => warnings,
+    )
+    return {
+      losing: warnings.flatMap(({ losesRecordsOf }) => losesRecordsOf ?? []),
+      text: warnings.map(({ text }) => text).join('\n'),
+    }
+  }
+  return { ...broker, warningsOf }
+}
+
+const configOf = (topic: string, config: string) => `topics: { ${topic}: { config: { ${config} } } }`
+
+test('a deleted topic is marked with its records and readers, and needs its name after --yes', async t => {
+  const { kafka, file, ok, fails } = await withRecords(t)
+  await ok('consume t --group billing')
+  const prune = `apply ${file("owns: { topics: '*' }\ntopics: {}")} --prune`
+  const { stdout } = await fails(`${prune} -y --allow-data-loss empty`, 2, /add --allow-data-loss t$/m)
+  assert.match(stdout, /- topic t\n +! DATA LOSS\. Deletes 3 records\. It is read by billing\./)
+  assert.equal((await kafka.records('t')).length, 3)
+  assert.match((await fails(prune, 1, /nothing/, answering('n'))).stderr, /and lose records of t\?/)
+  await ok(`${prune} -y --allow-data-loss t`)
+  assert.doesNotMatch(await ok('topics'), /^t /m)
+})
+
+for (const [before, after, isLoss, text] of [
+  [{}, 'retention.ms: 4d', true, /older than 4 days.*up to 1 record\b/],
+  [{}, 'retention.ms: 1d', true, /up to 2 records/],
+  [{}, 'retention.ms: 0', true, /up to [23] records/],
+  [{}, 'retention.ms: 6d', false, /now none/],
+  [{}, 'retention.ms: 8d', false, /^$/],
+  [{}, 'retention.ms: -1', false, /^$/],
+  [{ 'retention.ms': '-1' }, 'retention.ms: 1d', true, /up to 2 records/],
+  [{}, 'retention.bytes: 1KiB', true, /keeps 1\.0 KiB .* deletes up to 2\.\d KiB/],
+  [{}, 'retention.bytes: 1MiB', false, /deletes nothing/],
+  [{}, 'cleanup.policy: compact', true, /of 3 records, only the last of each key/],
+  [{}, 'cleanup.policy: "compact,delete"', true, /only the last of each key/],
+  [{ 'cleanup.policy': 'compact' }, 'retention.ms: 1d', false, /^$/],
+  [{ 'cleanup.policy': 'compact', 'retention.ms': '1d' }, 'cleanup.policy: "compact,delete"', true, /up to 2 records/],
+  [{ 'cleanup.policy': 'compact', 'retention.bytes': '1KiB' }, 'cleanup.policy: delete', true, /deletes up to/],
+  [{ 'cleanup.policy': 'compact,delete' }, 'cleanup.policy: delete', false, /no longer compacted/],
+  [{ 'cleanup.policy': 'compact,delete' }, 'cleanup.policy: compact', false, /new cleanup policy/],
+] as const) {
+  test(`${after} after ${JSON.stringify(before)} ${isLoss ? 'loses' : 'keeps'} records`, async t => {
+    const found = await (await withRecords(t, before)).warningsOf(configOf('t', after))
+    assert.deepEqual(found.losing, isLoss ? ['t'] : [])
+    assert.match(found.text, text)
+  })
+}
+
+test('an empty topic loses nothing, and only one with records is marked for more partitions', async t => {
+  const { warningsOf } = await withRecords(t)
+  assert.deepEqual(
+    (await warningsOf(configOf('empty', 'cleanup.policy: "compact,delete", retention.ms: 1s, retention.bytes: 1')))
+      .losing,
+    [],
+  )
+  assert.deepEqual(await warningsOf('topics: { empty: 2 }'), { losing: [], text: '' })
+  const { losing, text } = await warningsOf('topics: { t: 2 }')
+  assert.deepEqual([losing, /has 3 records\. New records of a key/.test(text)], [[], true])
+})
+
+test('a pruned config is judged by the default that follows it', async t => {
+  const pruned = 'owns: { topics: t }\ntopics: [t]'
+  for (const [options, losing] of [
+    [{}, []],
+    [{ 'log.retention.hours': 48 }, ['t']],
+    [{ 'log.retention.minutes': 7300 }, []],
+    [{ 'log.retention.minutes': 7100 }, ['t']],
+  ] as const) {
+    const { warningsOf } = await withRecords(t, { 'retention.ms': '-1' }, { options })
+    assert.deepEqual((await warningsOf(pruned, ' --prune')).losing, losing, JSON.stringify(options))
+  }
+  const { warningsOf } = await withRecords(t, { 'retention.ms': '-1' })
+  assert.deepEqual((await warningsOf(`${pruned}\nconfig: { log.retention.ms: 1d }`, ' --prune')).losing, ['t'])
+})
+
+test('a cluster-wide retention is judged for each topic that has none of its own', async t => {
+  const shorter = 'config: { log.retention.ms: 1d }'
+  assert.deepEqual((await (await withRecords(t)).warningsOf(shorter)).losing, ['t'])
+  assert.deepEqual((await (await withRecords(t, { 'retention.ms': '7d' })).warningsOf(shorter)).losing, [])
+})
+
+test('a topic that gets its own retention is protected before the cluster gets a shorter one', async t => {
+  const { file, run } = await withRecords(t)
+  const { stdout } = await run(
+    `apply ${file(`config: { log.retention.ms: 1d }\n${configOf('t', 'retention.ms: 7d')}`)} --dry-run`,
+  )
+  assert.match(stdout, /^~ topic t\n[^~]*~ cluster\n/)
+  assert.doesNotMatch(stdout, /DATA LOSS/)
+})
+
+test('turning tiered storage off, or limiting its size, loses records', async t => {
+  const { warningsOf } = await withRecords(t, { 'remote.storage.enable': true }, { tieredStorage: true })
+  assert.deepEqual(
+    (await warningsOf(configOf('t', 'remote.storage.enable: false, remote.log.delete.on.disable: true'))).losing,
+    ['t'],
+  )
+  assert.deepEqual((await warningsOf(configOf('t', 'retention.bytes: 1GiB'))).losing, ['t'])
+})
+
+test('offsets that cannot be read count as a loss', async t => {
+  const { kafka, warningsOf } = await withRecords(t)
+  kafka.fault({ api: 'ListOffsets', error: 'NOT_LEADER_OR_FOLLOWER' })
+  const { losing, text } = await warningsOf('owns: { topics: empty }\ntopics: {}', ' --prune --timeout 300ms')
+  assert.deepEqual([losing, /an unknown number of records/.test(text)], [['empty'], true])
+})
