@@ -18,7 +18,7 @@ export interface CertificatesOptions {
 
 const DAYS_DEFAULT = 365
 const DAYS_MAX = 36_500
-const AUTHORITY_DAYS_MIN = 3650
+export const AUTHORITY_DAYS_MIN = 3650
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 interface CertificateSubject {
@@ -85,7 +85,7 @@ export function writeCertificates(options: CertificatesOptions, now: number): st
   return lines
 }
 
-function parseDays(text = String(DAYS_DEFAULT)): number {
+export function parseDays(text = String(DAYS_DEFAULT)): number {
   const days = Number(text)
   if (!/^\d+$/.test(text) || days < 1 || days > DAYS_MAX) throw usage(`--days '${text}': allowed is 1 to ${DAYS_MAX}`)
   return days
@@ -110,7 +110,7 @@ function parseNode(text: string): CertificateSubject {
   return { name: text.slice(0, at), hosts: text.slice(at + 1).split(/\s*,\s*/) }
 }
 
-function readAuthority(path: string, keyPath: string): CertificateAuthority | null {
+export function readAuthority(path: string, keyPath: string): CertificateAuthority | null {
   if (!existsSync(path) && !existsSync(keyPath)) return null
   try {
     return CertificateAuthority.fromPem(readFileSync(path, 'utf8'), readFileSync(keyPath, 'utf8'))

@@ -179,6 +179,12 @@ function addStart(program: Command, around: ProgramContext): void {
       new Option('--ephemeral', 'store the data in a temporary directory, which is deleted on exit').conflicts('data'),
     )
     .option('--cluster-id <id>', 'cluster id for a new data directory (22 characters of base64)')
+    .addOption(
+      new Option(
+        '--new-cluster-id <id>',
+        'like --cluster-id, but the node adopts the id of running controllers',
+      ).conflicts('clusterId'),
+    )
     .option('--tiered-storage <url>', TIERED_STORAGE)
     .option('--stop-with-parent', 'stop when the parent process exits or closes our standard input')
     .option('--dev', 'for development: skip the rebalance delays and session timeouts of consumers')
@@ -311,7 +317,10 @@ function addTools(program: Command): void {
     .description('format log directories, like kafka-storage format (`start` formats new directories itself)')
     .argument('[properties]', 'a server.properties file')
     .addOption(override('override a broker config of the file (repeatable)'))
-    .option('-t, --cluster-id <id>', 'cluster id (22 characters of base64); default: a random id')
+    .option(
+      '-t, --cluster-id <id>',
+      'cluster id (22 characters of base64); default for a node without peers: a random id',
+    )
     .option('-g, --ignore-formatted', 'skip directories that are already formatted')
     .option('-r, --release-version <version>', 'initial metadata.version, for example 4.3 or 4.3-IV0')
     .option('-f, --feature <name=level>', 'initial level of a feature (repeatable)', feature, {})

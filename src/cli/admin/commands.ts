@@ -20,6 +20,7 @@ import { addDamageCommands } from './damage/commands.js'
 import {
   type AddCommand,
   type CommandTask,
+  lazy,
   numbers,
   POSITIONS,
   type RunTask,
@@ -112,6 +113,7 @@ export function addAdminCommands(program: Command, cluster: Command, host: Host)
     .command('set-aside')
     .description('list, export and delete records that a broker removed from a log but kept on disk')
   addSetAside(withOutputFlags(setAside, host), runLocally)
+  addInit(withOutputFlags(cluster.command('init'), host), runLocally)
   addCluster(syntax => withConnectionFlags(cluster.command(syntax), host), run, runLocally)
   cluster.hook('preSubcommand', refuseNodeOptions)
   addCheck(program)
@@ -348,6 +350,26 @@ function addProfiles(parent: Command, host: Host): void {
     .option('--none', 'use no profile')
     .action(run(profiles.use))
   withUnneededYes(parent.command('remove <profile>')).description('delete a profile').action(run(profiles.remove))
+}
+
+function addInit(command: Command, run: RunTask): void {
+  command
+    .description(
+      'write the files of a secured cluster for systemd; again to add hosts or renew certificates (docs/operate/production.md)',
+    )
+    .option('--hosts <names>', 'all machines, separated by commas; the first three are voters', listed(nonEmpty))
+    .option('--out <directory>', 'the folder of this cluster (default: ottla-setup)', once(nonEmpty))
+    .option(
+      '--certificates <directory>',
+      'use your own HOST.pem, or HOST.key and HOST.crt, and ca.pem unless the CA is public',
+      once(nonEmpty),
+    )
+    .addOption(
+      new Option('--days <number>', 'days for which the certificates are valid (default: 365)').conflicts(
+        'certificates',
+      ),
+    )
+    .action(run(lazy(async () => (await import('../setup/init.js')).init)))
 }
 
 function addCluster(add: (syntax: string) => Command, run: RunTask, runLocally: RunTask): void {

@@ -17,6 +17,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
     '--topic payments --group receipts --output receipts --exactly-once -- python pipeline.py',
   ],
   cluster: ['--nodes 3 --console'],
+  'cluster init': ['--hosts kafka-1,kafka-2,kafka-3', '--out prod --certificates ./certificates'],
   'cluster describe': ['-b localhost:9092'],
   'cluster quorum': ['--json', '--verbose'],
   'cluster safe-to-stop': ['2 --wait 10m', '4 5 --json'],

@@ -8,6 +8,7 @@ import { createNodeClock } from '../../runtime/node/clock.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { RECOVERY_GUIDE } from '../../security/node-login.js'
 import { complain, say } from '../output.js'
+import { otherControllers } from './cluster-id-check.js'
 import { advertisedHostName } from './host-name.js'
 import { loadConfig } from './load-config.js'
 
@@ -26,6 +27,10 @@ export interface FormatOptions extends QuorumFlags {
   readonly addScram?: readonly string[]
 }
 
+const NEEDS_ID =
+  'all nodes of a cluster need the same id, so add --cluster-id. For a new cluster, `ottla random-uuid` makes one. ' +
+  'For a running cluster, `ottla cluster describe` shows it. Nothing was formatted.'
+
 /** Formats the log directories of a node. Returns the exit status. */
 export async function format(file: string | undefined, options: FormatOptions): Promise<number> {
   const loaded = loadConfig(file, options)
@@ -33,9 +38,12 @@ export async function format(file: string | undefined, options: FormatOptions): 
   const random = createNodeRandom()
   const features = new Map(Object.entries(options.feature).map(([name, level]) => [name, Number(level)]))
   try {
+    const quorum = await chooseInitialQuorum(loaded.config, options)
+    const knownId = options.clusterId ?? clusterIdThere(loaded.config)
+    if (knownId === null && hasPeers(loaded.config, quorum)) throw new StorageFormatError(NEEDS_ID)
     const choices = {
-      clusterId: options.clusterId ?? clusterIdThere(loaded.config) ?? random.uuid(),
-      quorum: await chooseInitialQuorum(loaded.config, options),
+      clusterId: knownId ?? random.uuid(),
+      quorum,
       releaseVersion: options.releaseVersion ?? null,
       features,
       addScram: options.addScram ?? [],
@@ -54,6 +62,12 @@ export async function format(file: string | undefined, options: FormatOptions): 
     }
     throw error
   }
+}
+
+/** Whether other controllers must have the same cluster id, which a random one never is. */
+function hasPeers({ node }: BrokerConfig, quorum: InitialQuorum): boolean {
+  if (quorum.kind === 'initialControllers') return quorum.voters.includes(',')
+  return quorum.kind !== 'standalone' && otherControllers(node).length > 0
 }
 
 function whyNoUserIsAdded({ node }: BrokerConfig, formatted: readonly string[]): string | null {

@@ -47,6 +47,7 @@ export interface StartOptions
   readonly ephemeral?: boolean
   readonly stopWithParent?: boolean
   readonly clusterId?: string
+  readonly newClusterId?: string
   readonly logLevel: LogLevelName
   readonly logFormat?: LogFormat
 }
@@ -107,7 +108,13 @@ export async function start(file: string | undefined, options: StartOptions, onR
       showsHint: !process.connected && !isInImage(),
       adviseOn: (error: unknown) => portAdvice(error, loaded.config, file, options),
     }
-    return await runBroker(loaded.config, { given: options.clusterId }, logging, stopRequests, choices)
+    return await runBroker(
+      loaded.config,
+      { given: options.clusterId, assumed: options.newClusterId },
+      logging,
+      stopRequests,
+      choices,
+    )
   } finally {
     parent?.close()
     await temporary?.remove()
