@@ -203,12 +203,7 @@ export function spawnBroker(
       await untilResponse(kind, child, directory)
       return performance.now() - begun
     },
-    cpuSeconds: () => {
-      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
-        .replace(/^.*\) /, '')
-        .split(' ')
-      return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
-    },
+    cpuSeconds: () => cpuSecondsOf(pid),
     residentMib: () => Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024,
     stop: async (signal = 'SIGTERM') => {
       child.kill(signal)
@@ -258,4 +253,11 @@ export function discardAtEnd<All extends { values(): Iterable<Discardable> }>(al
       for (const broker of all.values()) await discard(broker)
     },
   })
+}
+
+export function cpuSecondsOf(pid: number): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    .replace(/^.*\) /, '')
+    .split(' ')
+  return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
 }

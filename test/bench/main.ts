@@ -13,6 +13,7 @@
  * npm run bench -- security [options]    measures TLS, SCRAM, ACLs and quotas
  * npm run bench -- testing [options]     measures what tests wait for, beside Apache Kafka
  * npm run bench -- registry [options]    measures the schema registry with 100,000 schemas
+ * npm run bench -- apply [options]       measures `ottla apply` and `ottla export` with 5,000 topics
  * npm run bench -- filter [options]      compares a filter over Avro records with a Python consumer
  * npm run bench -- commands [options]    compares the CPU time of `produce` and `consume` with kcat
  * npm run bench -- planner [options]     measures plans for 100 nodes and 100,000 partitions
@@ -28,6 +29,7 @@
  */
 
 import { compareWithCommit } from './against/main.js'
+import { applyBench } from './apply.js'
 import { autoBalanceBench } from './auto-balance/main.js'
 import { backupBench } from './backup.js'
 import { busyBench } from './busy.js'
@@ -67,6 +69,7 @@ const BENCHMARKS: Readonly<Record<string, (args: readonly string[]) => Promise<v
   testing: testingBench,
   scaling: scalingBench,
   registry: registryBench,
+  apply: applyBench,
   filter: filterBench,
   commands: commandsBench,
   planner: plannerBench,

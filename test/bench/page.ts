@@ -21,6 +21,7 @@ export interface PublishOptions {
 /** What the tables say about syncs, by their markers. The brokers of all other tables do not sync. */
 const SYNCS: Readonly<Record<string, string>> = {
   start: 'with default configs',
+  apply: 'with default configs',
   'synced-cloud': 'both brokers sync',
   'synced-clients': 'both brokers sync',
   'synced-replicas': 'both brokers sync',

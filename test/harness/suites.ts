@@ -580,6 +580,12 @@ export const PARTS: Readonly<Record<string, Readonly<Record<string, SuiteRow>>>>
       inTurn: { '': 120 },
       load: 'cpu',
     },
+    production: {
+      question: 'Does the page on `ottla cluster init` lead to a secured cluster that keeps every record?',
+      guards: ['deploy/systemd', 'docs/operate/production.md', 'src/cli/setup'],
+      short: { '': 180 },
+      load: 'cpu',
+    },
     operations: {
       question: 'Do the runbook and the systemd unit work?',
       guards: ['deploy/systemd', 'docs/operate/operations.md'],

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { eventually } from '../../support/wait.js'
 
-const TARGETS = ['default', 'sysinit', 'basic', 'multi-user', 'shutdown']
+const TARGETS = ['default', 'sysinit', 'basic', 'multi-user', 'timers', 'shutdown']
 const FILES = {
   passwd: 'root:x:0:0::/root:/bin/bash\n',
   group: 'root:x:0:\n',
@@ -42,16 +42,18 @@ export interface Machine {
 }
 
 export interface Place {
-  /** The network namespace of all machines. */
+  /** The machine's network namespace. */
   readonly network: string
+  /** The content of /etc/hosts. By default all machines share a network, and have addresses on loopback. */
+  readonly hosts?: string
   /** Folders and files that they can read, by their paths in the machines. */
   readonly shared: Readonly<Record<string, string>>
 }
 
-export async function bootMachine(id: number, { network, shared }: Place): Promise<Machine> {
+export async function bootMachine(id: number, { network, shared, hosts = FILES.hosts }: Place): Promise<Machine> {
   const folder = mkdtempSync(join(tmpdir(), 'ottla-systemd-'))
   chmodSync(folder, 0o755)
-  for (const [name, text] of Object.entries(FILES)) {
+  for (const [name, text] of Object.entries({ ...FILES, hosts })) {
     mkdirSync(dirname(join(folder, 'etc', name)), { recursive: true })
     writeFileSync(join(folder, 'etc', name), text)
   }

@@ -103,7 +103,7 @@ export function mountDisk(path: string): string {
 }
 
 /** Packs this build under two versions. The machines have no registry, and find the dependencies in /node_modules. */
-async function pack(folder: string): Promise<void> {
+export async function pack(folder: string): Promise<void> {
   const { name, type, bin, files } = JSON.parse(readFileSync('package.json', 'utf8'))
   const root = join(folder, 'package')
   mkdirSync(root)
