@@ -16,7 +16,7 @@ import { httpProfile } from './control-options.js'
 import { Controls } from './controls/controls.js'
 import type { NodeSet } from './controls/lifecycle/node-set.js'
 import { portsForData, unsyncedDisk } from './controls/lifecycle/unsynced-disk.js'
-import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
+import { applySeed, EMBEDDED_TIMEOUTS, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
 import { EmbeddedNode, HOST } from './embedded-node.js'
 import { EmbeddedSecurity, securityFor } from './embedded-security.js'
@@ -160,7 +160,8 @@ export class Cluster {
     if (this.#kept === null) await this.#create(brokers ?? 3)
     else await this.#reopen(this.#kept)
     await this.#security.store(this.#nodeSet.running())
-    for (const difference of await applySeed(this.#seed, this.#nodeSet.running, this.#registry)) warn(difference)
+    for (const difference of await applySeed(this.#seed, this.#nodeSet.running, this.#registry, EMBEDDED_TIMEOUTS))
+      warn(difference)
     this.#controls.lifecycle.saveInitial()
     this.#seeded.resolve()
     return withCheck(Object.assign(this, this.#controls.forClusters), this.#controls)

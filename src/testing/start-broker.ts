@@ -21,7 +21,7 @@ import type { TestControls } from './controls/control-types.js'
 import type { NodeSwitch } from './controls/lifecycle/lifecycle-types.js'
 import { portsForData } from './controls/lifecycle/unsynced-disk.js'
 import type { ContentWith, SchemaDefinitions } from './controls/schemas/schema-types.js'
-import { applySeed, expectRegistry } from './controls/seed/apply-seed.js'
+import { applySeed, EMBEDDED_TIMEOUTS, expectRegistry } from './controls/seed/apply-seed.js'
 import type { Seed } from './controls/seed/seed.js'
 import { SingleNode } from './controls/single-node.js'
 import { EmbeddedSecurity, securityFor } from './embedded-security.js'
@@ -133,7 +133,8 @@ async function start(options: StartBrokerOptions): Promise<EmbeddedBroker> {
     await servers.start({ config, logger, broker: () => own.broker }, own.controls.forHttp(own.controls.forTests))
     await own.start()
     await security.store([own.broker])
-    for (const difference of await applySeed(seed, () => own.running(), servers.registry)) warn(difference)
+    for (const difference of await applySeed(seed, () => own.running(), servers.registry, EMBEDDED_TIMEOUTS))
+      warn(difference)
     own.controls.lifecycle.saveInitial()
     servers.ready()
     logger.info({}, readyLine(own.broker, now() - startedAt))

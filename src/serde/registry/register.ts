@@ -110,7 +110,7 @@ export async function findVersion(
 }
 
 export async function register(registry: RegistryAccess, subject: string, version: NewVersion): Promise<Registered> {
-  const path = `/subjects/${segment(subject)}/versions?${optionsOf(version)}`
+  const path = `/subjects/${segment(subject)}/versions?${optionsOf(version)}${version.force ? '&force=true' : ''}`
   const registered = await callRegistry<{ id: number; version?: number }>(registry, 'POST', path, requestOf(version))
   // Ignore a failure to look up the version, because the registration itself has succeeded.
   const found = registered.version ? registered : await findVersion(registry, subject, version).catch(() => null)

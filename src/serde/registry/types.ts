@@ -55,6 +55,8 @@ export interface NewVersion {
   readonly schema: string
   readonly references?: readonly SchemaReference[] | undefined
   readonly normalize?: boolean | undefined
+  /** Skips the compatibility check. */
+  readonly force?: boolean | undefined
 }
 
 export interface SchemaVerdict {

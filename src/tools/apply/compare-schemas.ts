@@ -2,10 +2,13 @@
 import { groupBy, sortedBy } from '../../base/lists.js'
 import { Place } from '../../base/place.js'
 import type { Version } from '../../serde/registry/types.js'
-import { type Definition, inDependencyOrder } from './file/definition.js'
+import { type Definition, type InputVersion, inDependencyOrder } from './file/definition.js'
 import type { Ownership } from './file/ownership.js'
 import { mayPrune } from './managed.js'
 import type { Plan, RegistryState } from './plan.js'
+
+/** Above every version number. */
+const NEW = 2 ** 31
 
 export function compareSchemas(plan: Plan, wanted: Definition, state: RegistryState, owns: Ownership): void {
   const ordered = inDependencyOrder(wanted.subjects)
@@ -22,6 +25,17 @@ export function compareSchemas(plan: Plan, wanted: Definition, state: RegistrySt
     }
     const older = versions.slice(0, versions.findLastIndex(isRegistered) + 1)
     for (const { key } of older.filter(version => !isRegistered(version))) outdated.add(key)
+
+    // Registering a schema again does not make it the latest, so the last one must not come before another.
+    const rankOf = ({ key }: InputVersion) =>
+      state.registered.get(key)?.version ?? (outdated.has(key) ? 0 : NEW + versions.findIndex(one => one.key === key))
+    const last = versions.at(-1)!
+    if (versions.some(version => rankOf(version) > rankOf(last))) {
+      plan.problems.push({
+        place: last.place,
+        text: 'cannot become the latest version again. To go back to it, remove the later ones from the file, and prune',
+      })
+    }
   }
 
   for (const version of ordered.filter(version => !isRegistered(version))) {

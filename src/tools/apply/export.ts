@@ -4,7 +4,9 @@ import { Place } from '../../base/place.js'
 import { withUnit } from '../../config/units.js'
 import { type Acl, aclKey } from '../../kafka-client/admin/acls.js'
 import type { Client } from '../../kafka-client/client.js'
+import { compareWithHistory } from '../../serde/registry/compatibility.js'
 import type { RegistryAccess } from '../../serde/registry/registry-calls.js'
+import { SchemaCache, SchemaLookup } from '../../serde/registry/schema-lookup.js'
 import type { Version } from '../../serde/registry/types.js'
 import { findHiddenTopics } from '../transfer/source/hidden.js'
 import { aclText } from './compare.js'
@@ -57,7 +59,7 @@ export async function exportCluster(
       }
       return Object.keys(others).length === 0 ? partitions : { partitions, ...others }
     }),
-    schemas: exportSubjects(state, format, gaps),
+    schemas: exportSubjects(state, registry === null ? new Set() : await findBreaks(registry, state), format, gaps),
     groups: sorted(state.groups, (group, name) => {
       const config = configOf('group', `group ${name}`, group)
       return config.size > 0 ? { config } : undefined
@@ -97,8 +99,34 @@ function exportAcls(all: readonly Acl[], gaps: string[]): unknown[] {
   return [...alike.values()].flatMap(rulesOf)
 }
 
-function exportSubjects({ subjects }: ClusterState, format: (type: string, text: string) => string, gaps: string[]) {
-  const exportVersion = ({ subject, version, type, schema, references, metadata, ruleSet }: Version) => {
+/** Finds the versions that a new registry would refuse, because they were registered under another level. */
+async function findBreaks(registry: RegistryAccess, { subjects }: ClusterState): Promise<Set<Version>> {
+  const [found, parsed] = [new Set<Version>(), new SchemaCache()]
+  for (const { versions, config } of subjects.values()) {
+    const parse = (index: number) =>
+      new SchemaLookup(registry, parsed).parse({ ...versions[index]!, schemaType: versions[index]!.type })
+    for (let index = 1; index < versions.length; index++) {
+      const earlier = [...versions.keys()].slice(0, index)
+      const verdict = await compareWithHistory(
+        await parse(index),
+        config?.compatibilityLevel ?? 'BACKWARD',
+        earlier,
+        parse,
+      )
+      if (!verdict.isCompatible) found.add(versions[index]!)
+    }
+  }
+  return found
+}
+
+function exportSubjects(
+  { subjects }: ClusterState,
+  breaks: ReadonlySet<Version>,
+  format: (type: string, text: string) => string,
+  gaps: string[],
+) {
+  const exportVersion = (stored: Version) => {
+    const { subject, version, type, schema, references, metadata, ruleSet } = stored
     if (metadata !== null || ruleSet !== null)
       gaps.push(`A file cannot have the metadata and rules of version ${version} of ${subject}.`)
     const named = references.map(({ name, target, version }) => {
@@ -108,7 +136,12 @@ function exportSubjects({ subjects }: ClusterState, format: (type: string, text:
         gaps.push(`Version ${version} of ${target} cannot be read, so the file is invalid without ${subject}.`)
       return { name, subject: target, version: index + 1 }
     })
-    return { type, schema: format(type, schema), ...(named.length > 0 && { references: named }) }
+    return {
+      type,
+      schema: format(type, schema),
+      ...(named.length > 0 && { references: named }),
+      ...(breaks.has(stored) && { force: true }),
+    }
   }
   return sorted(subjects, ({ versions, config: { compatibilityLevel: compatibility, ...others } = {} }, name) => {
     if (Object.keys(others).length > 0)

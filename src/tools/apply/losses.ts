@@ -1,11 +1,10 @@
 /** Finds out what the steps of a plan do to the records of existing topics. What cannot be read counts as a loss. */
 import { groupBy, sum, unique } from '../../base/lists.js'
 import { readLogDirs } from '../../kafka-client/admin/brokers.js'
-import { parseRetentionLimit } from '../../kafka-client/admin/configs.js'
 import { listGroups, offsetsOfGroups } from '../../kafka-client/admin/group-list.js'
 import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
-import { KEYS_MOVE } from '../../kafka-client/admin/topics.js'
+import { KEYS_MOVE, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
 import { EARLIEST, LATEST, type Offsets } from '../../kafka-client/offsets.js'
 import { findTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
@@ -13,7 +12,7 @@ import { wallTime } from '../../runtime/node/real-time.js'
 import { abridged, counted, durationText, sizeText } from '../../runtime/text.js'
 import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
 import { type Step, stepsOf } from './plan.js'
-import { readBrokerValues, readConfigs } from './read-cluster.js'
+import { changesLimits, type LimitChange, readLimitChanges } from './retention.js'
 
 /** A mark beside a step. */
 export interface Warning {
@@ -23,42 +22,8 @@ export interface Warning {
   readonly losingTopic?: string | undefined
 }
 
-/** The topic configs that decide which records stay, each with the value that keeps the fewest. */
-const STRICTEST = {
-  'cleanup.policy': 'compact,delete',
-  'retention.ms': '0',
-  'retention.bytes': '0',
-  'remote.storage.enable': 'false',
-}
-type Rules = typeof STRICTEST
-const RULES = Object.keys(STRICTEST) as (keyof Rules)[]
-
-interface RuleChange {
-  readonly step: Step
-  readonly topic: Topic
-  readonly before: Limits
-  readonly after: Limits
-}
-
-type Limits = ReturnType<typeof limitsOf>
-
-function limitsOf(rules: Rules) {
-  const policy = rules['cleanup.policy']
-  const limit = (text: string) => (policy.includes('delete') ? parseRetentionLimit(text) : null) ?? Infinity
-  const [ms, bytes] = [limit(rules['retention.ms']), limit(rules['retention.bytes'])]
-  return {
-    policy,
-    ms,
-    bytes,
-    compacts: policy.includes('compact'),
-    isTiered: rules['remote.storage.enable'] === 'true',
-  }
-}
-
 export async function findLosses(client: Client, steps: readonly Step[]): Promise<Warning[]> {
-  const ruleSteps = stepsOf(steps, 'setConfigs').filter(({ resource, fields }) =>
-    fields.some(({ name }) => RULES.some(rule => name === (resource === 'cluster' ? `log.${rule}` : rule))),
-  )
+  const ruleSteps = stepsOf(steps, 'setConfigs').filter(changesLimits)
   const ofCluster = ruleSteps.find(({ resource }) => resource === 'cluster')
   const others = stepsOf(steps, 'deleteTopic', 'addPartitions')
   if (ruleSteps.length + others.length === 0) return []
@@ -83,7 +48,11 @@ export async function findLosses(client: Client, steps: readonly Step[]): Promis
       warnings.push({ step, losingTopic, text: `Deletes ${recordsText(records)}. ${readersOf!(step.name)}` })
     else if (records !== 0) warnings.push({ step, text: `The topic has ${recordsText(records)}. ${KEYS_MOVE}` })
   }
-  warnings.push(...(await judgeRules(client, await readRuleChanges(client, ruleSteps, topics), count)))
+  // The cluster and its registry need only the latest record of each key in their own topics.
+  const ofUsers = topics.filter(
+    ({ name, isInternal }) => !(isInternal || name === SCHEMAS_TOPIC) || ruleSteps.some(step => step.name === name),
+  )
+  warnings.push(...(await judgeRules(client, await readLimitChanges(client, ruleSteps, ofUsers), count)))
   if (ofCluster && (await findHiddenTopics(client, { topics: [], exclude: [] }, false)).length > 0) {
     warnings.push({ step: ofCluster, losingTopic: '*', text: 'May delete records of topics that you may not see.' })
   }
@@ -110,55 +79,9 @@ async function readReaders(client: Client): Promise<(topic: string) => string> {
   }
 }
 
-/**
- * Works out the rules of each topic before and after the steps. A cluster-wide config applies unless it has its own.
- */
-async function readRuleChanges(
-  client: Client,
-  steps: readonly Step<'setConfigs'>[],
-  all: readonly Topic[],
-): Promise<RuleChange[]> {
-  const byName = new Map(steps.map(step => [step.name, step]))
-  const ofCluster = byName.get('')
-  const topics = all.filter(({ name }) => ofCluster !== undefined || byName.has(name))
-  const configs = await readConfigs(
-    client,
-    'topic',
-    topics.map(({ name }) => name),
-    RULES,
-    RULES,
-  )
-  const hasRemoval = steps.some(({ fields }) => fields.some(({ value }) => value === null))
-  const defaults = hasRemoval ? await readBrokerDefaults(client) : {}
-  return topics.map(topic => {
-    const { own, inherited } = configs.get(topic.name)!
-    const [before, after] = [{ ...STRICTEST }, { ...STRICTEST }]
-    for (const rule of RULES) {
-      const ofTopic = byName.get(topic.name)?.fields.find(({ name }) => name === rule)
-      const ofAll = ofCluster?.fields.find(({ name }) => name === `log.${rule}`)
-      before[rule] = own.get(rule) ?? inherited!.get(rule) ?? before[rule]
-      const fallback = ofAll ? ofAll.value : own.has(rule) ? defaults[rule] : before[rule]
-      after[rule] = (ofTopic ? ofTopic.value : own.get(rule)) ?? fallback ?? STRICTEST[rule]
-    }
-    return { step: byName.get(topic.name) ?? ofCluster!, topic, before: limitsOf(before), after: limitsOf(after) }
-  })
-}
-
-/** Reads what a topic gets when its own configs are removed. The result is empty if the user may not read that. */
-async function readBrokerDefaults(client: Client): Promise<{ [Rule in keyof Rules]?: string | undefined }> {
-  const values = await readBrokerValues(client)
-  const inMs = (unit: string, ms: number) =>
-    values.get(`log.retention.${unit}`)?.replace(/^\d+$/, text => `${Number(text) * ms}`)
-  return {
-    'cleanup.policy': values.get('log.cleanup.policy'),
-    'retention.ms': inMs('ms', 1) ?? inMs('minutes', 60_000) ?? inMs('hours', 3_600_000),
-    'retention.bytes': values.get('log.retention.bytes'),
-  }
-}
-
 async function judgeRules(
   client: Client,
-  changes: readonly RuleChange[],
+  changes: readonly LimitChange[],
   count: (topic: Topic, until?: Offsets) => number,
 ) {
   const kept = new Map<number, Offsets>()
@@ -184,8 +107,9 @@ async function judgeRules(
       })
     if (after.ms < before.ms) {
       const old = count(topic, kept.get(after.ms))
+      const now = old === 0 ? 'none' : `up to ${recordsText(old)}`
       warn(
-        `A shorter retention: it deletes records older than ${durationText(after.ms)}, of which there are now ${old === 0 ? 'none' : `up to ${recordsText(old)}`}.`,
+        `A shorter retention: it deletes records older than ${durationText(after.ms)}, of which there are now ${now}.`,
         old,
       )
     }
@@ -205,14 +129,15 @@ async function judgeRules(
         records === 0 ? 0 : excess,
       )
     }
-    if (after.compacts && !before.compacts) {
-      warn(
-        `A new cleanup policy: of ${recordsText(records)}, only the last of each key stays. Records without a key are refused.`,
-        records,
-      )
+    const [wasCompacted, isCompacted] = [before, after].map(({ policy }) => policy.includes('compact'))
+    if (after.replacedMs < before.replacedMs) {
+      const cause = wasCompacted ? 'An earlier compaction' : 'A new cleanup policy, which needs keys'
+      warn(`${cause}: of ${recordsText(records)}, only the last of each key stays.`, records)
+    } else if (after.tombstoneMs < before.tombstoneMs) {
+      warn('Tombstones are deleted sooner, so a consumer that is behind may miss deletions.', records)
     } else if (after.policy !== before.policy && warnings.length === 0) {
       warn(
-        `A new cleanup policy: ${before.compacts && !after.compacts ? 'the topic is no longer compacted' : 'it deletes no more than before'}.`,
+        `A new cleanup policy: ${wasCompacted && !isCompacted ? 'the topic is no longer compacted' : 'it deletes no more than before'}.`,
         0,
       )
     }

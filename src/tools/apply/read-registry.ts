@@ -88,7 +88,7 @@ async function findIn(
 
 /** Builds the request for a version. Returns null while one of its references is not registered. */
 export function toNewVersion(
-  { type, text, uses }: InputVersion,
+  { type, text, uses, isForced: force }: InputVersion,
   registered: RegistryState['registered'],
 ): NewVersion | null {
   const references = uses.map(({ name, subject, target }) => ({
@@ -96,7 +96,7 @@ export function toNewVersion(
     subject,
     version: registered.get(target.key)?.version ?? 0,
   }))
-  return references.every(({ version }) => version > 0) ? { type, schema: text, references } : null
+  return references.every(({ version }) => version > 0) ? { type, schema: text, references, force } : null
 }
 
 /** Turns the registry's refusal into a TypeError with the place in the file. */

@@ -42,7 +42,7 @@ export interface Review {
   readonly unchecked: string[]
 }
 
-const DENIED = [
+export const DENIED = [
   ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
   ErrorCode.TOPIC_AUTHORIZATION_FAILED,
   ErrorCode.GROUP_AUTHORIZATION_FAILED,
@@ -112,9 +112,10 @@ async function reviewAcls({ steps, problems }: Plan, { client, force }: ReviewOp
   const [created, deleted] = [stepsOf(steps, 'createAcl'), stepsOf(steps, 'deleteAcl')]
   const aclsOf = (some: typeof created | typeof deleted) => some.map(({ acl }) => acl)
   const hasRanges = await supportsRanges(client, aclsOf(created))
-  for (const { acl, place } of hasRanges ? [] : created) {
-    const mistake = findAclMistake(acl, { hasRanges })
-    if (mistake?.kind === 'host') problems.push({ place, text: mistake.message })
+  for (const step of created) {
+    const mistake = findAclMistake(step.acl, { hasRanges })
+    if (mistake?.kind === 'host' && !hasRanges) problems.push({ place: step.place, text: mistake.message })
+    else if (mistake?.isCertain) found.warnings.push({ step, text: `It has no effect: ${mistake.message}.` })
   }
   for (const step of [...created, ...deleted]) {
     const isDenial = step.acl.permissionType === PermissionType.DENY

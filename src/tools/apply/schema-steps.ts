@@ -26,7 +26,7 @@ export async function findIncompatible(
     )
     let number = versions.at(-1)?.version ?? 0
     for (const [index, { version, place }] of added.entries()) {
-      if (history.size > 0) {
+      if (history.size > 0 && !version.isForced) {
         const request = toNewVersion(version, state.registered)
         // The registry has the last word, but it can judge only a schema that needs no other step.
         const asked =

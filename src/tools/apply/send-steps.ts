@@ -152,13 +152,21 @@ export async function sendSteps(target: StepTarget, steps: readonly Step[], mode
     if (mode === 'check' ? !CAN_BE_CHECKED.includes(step.type) : REQUESTS[step.type] === undefined) continue
     // The first ACL of the cluster resource may shut out everybody else, so all of them go into one request.
     const isOfCluster = 'acl' in step && step.acl.resourceType === AclResourceType.CLUSTER
-    if (batch.length > 0 && (batch[0]!.type !== step.type || (batch.length >= STEPS_PER_REQUEST && !isOfCluster))) {
+    if (
+      batch.length > 0 &&
+      (phaseOf(batch[0]!) !== phaseOf(step) || (batch.length >= STEPS_PER_REQUEST && !isOfCluster))
+    ) {
       await sendBatch(target, batch, mode)
       batch = []
     }
     batch.push(step)
   }
   if (batch.length > 0) await sendBatch(target, batch, mode)
+}
+
+/** A request may succeed in part. So the configs of the cluster, on which those of topics depend, get their own. */
+function phaseOf(step: Step): string {
+  return step.type === 'setConfigs' ? step.resource : step.type
 }
 
 async function sendBatch(target: StepTarget, steps: readonly Step[], mode: Mode): Promise<void> {

@@ -13,6 +13,7 @@ import { matchesName } from '../../../tools/apply/file/ownership.js'
 import { type Remark, type Step, stepsOf } from '../../../tools/apply/plan.js'
 import { readCluster } from '../../../tools/apply/read-cluster.js'
 import { MESSAGES_MAX, review } from '../../../tools/apply/review.js'
+import { findHiddenTopics } from '../../../tools/transfer/source/hidden.js'
 import { MISMATCH_STATUS } from '../schemas/arguments.js'
 import type { AdminSession } from '../session.js'
 import { countChanges, describeSteps, planLines } from './plan-text.js'
@@ -95,6 +96,10 @@ async function makePlan(
   const state = await readCluster(client, registry, wanted)
   const plan = compare(wanted, state, user => resetPassword.some(pattern => matchesName(pattern, user)))
   const { refusals, warnings, unchecked } = await review(plan, state, { ...options, dryRun })
+  const owned = wanted.owns.filter(({ section, isException }) => section === 'topics' && !isException)
+  const selection = { topics: owned.map(({ pattern }) => pattern), exclude: [] }
+  const hidden = owned.length === 0 ? [] : await findHiddenTopics(client, selection, false)
+  if (hidden.length > 0) unchecked.push('The files may own topics that this user may not see. They are not pruned.')
   const textsOf = (remarks: readonly Remark[], others: readonly string[]) => {
     const texts = remarks
       .slice(0, MESSAGES_MAX)

@@ -1,10 +1,11 @@
 /** `ottla export`: prints a cluster as a file for `ottla apply`. */
 import { Document, isScalar, visit } from 'yaml'
-import { Failure, suggestion, usage } from '../../../kafka-client/failure.js'
+import { Failure, hasCode, Status, suggestion, usage } from '../../../kafka-client/failure.js'
 import { counted } from '../../../runtime/text.js'
 import { YAML_LENGTH_MAX } from '../../../testing/controls/seed/seed-file.js'
 import { type Exported, exportCluster } from '../../../tools/apply/export.js'
 import { SECTIONS, type Section } from '../../../tools/apply/file/ownership.js'
+import { DENIED } from '../../../tools/apply/review.js'
 import { MISMATCH_STATUS, registryIn } from '../schemas/arguments.js'
 import { linesOf, printLines } from '../schemas/text.js'
 import type { AdminSession } from '../session.js'
@@ -22,7 +23,12 @@ export async function print(
     registry,
     only ?? SECTIONS,
     (type, text) => `${linesOf(type, text).join('\n')}\n`,
-  )
+  ).catch((error: unknown) => {
+    if (!hasCode(error, ...DENIED)) throw error
+    const remedy =
+      'An export needs describe and describe-configs on the cluster and on all that it lists, unless --only leaves that out.'
+    throw new Failure(`${(error as Failure).message} ${remedy}`, Status.FAILED, (error as Failure).code)
+  })
   const text = json ? toJson(exported) : toYaml(exported)
   if (!json && text.length > YAML_LENGTH_MAX)
     throw new Failure('the cluster is too large for a YAML file. Add --json, and name the file .json')

@@ -28,6 +28,8 @@ export interface SchemaDetails {
   readonly importPaths?: readonly string[]
   /** Maps each import `name` to a subject defined earlier in `schemas`. `version` defaults to the latest. */
   readonly references?: readonly { readonly name: string; readonly subject: string; readonly version?: number }[]
+  /** Registers this version even if it is incompatible with the earlier ones. */
+  readonly force?: boolean
 }
 
 /** A schema: the path or URL of an .avsc, .proto or .json file, or the schema itself as text or as an object. */

@@ -21,11 +21,11 @@ export type SeedSubjects = ReadonlyMap<string, InputSubject<SeedVersion>>
 interface GivenVersion {
   readonly subject: string
   readonly index: number
-  readonly fields: SchemaFields
+  readonly fields: SchemaFields & { readonly force?: unknown }
   readonly place: Place
 }
 
-const VERSION_FIELDS = [...SCHEMA_FIELDS, 'references'] as const
+const VERSION_FIELDS = [...SCHEMA_FIELDS, 'references', 'force'] as const
 
 /**
  * Reads and parses all schemas. Relative paths begin at `folder`. References may name any of these subjects, and those
@@ -55,6 +55,7 @@ export async function readSubjects(
       type: file.type,
       text: file.text,
       isImport: false,
+      isForced: place.at('force').flag(fields.force),
       uses,
       place,
       file,

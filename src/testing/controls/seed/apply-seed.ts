@@ -28,9 +28,12 @@ export interface SeedTimeouts {
   readonly stepMs: Millis
   /** How long to wait for the leaders of existing topics before starting without checking their records. */
   readonly leadersMs: Millis
+  /** True if no further broker will start, so that waiting for one is in vain. */
+  readonly hasAllBrokers?: boolean
 }
 
 const TIMEOUTS: SeedTimeouts = { stepMs: 120_000, leadersMs: 10_000 }
+export const EMBEDDED_TIMEOUTS: SeedTimeouts = { ...TIMEOUTS, hasAllBrokers: true }
 
 /**
  * Validates a seed against the running cluster, then creates what is missing. It changes nothing that exists, and of
@@ -80,7 +83,7 @@ export async function applySeed(
       )
     let missing = await findMissing(seed.records)
     checkAccess(operation, seed)
-    await check(operation, seed, planEntries, missing)
+    await check(operation, seed, planEntries, missing, timeouts)
 
     const encoded =
       seed.schemas && (await registerSchemas(operation, begin(timeouts.leadersMs), seed, registry, history))
@@ -181,6 +184,7 @@ async function check(
   seed: Seed,
   planEntries: () => Step[],
   missing: readonly TopicRecords[],
+  { hasAllBrokers }: SeedTimeouts,
 ): Promise<void> {
   const { config: current, image } = operation
   const entries = planEntries()
@@ -205,7 +209,7 @@ async function check(
     const expiry = findWarnings(operation, input, target).find(isLoss)
     if (expiry !== undefined) throw new TypeError(`${expiry.message}. To let them expire, set allowExpiry: true there`)
   }
-  if (seed.file !== null) await waitForBrokers(operation, seed, config)
+  if (!hasAllBrokers) await waitForBrokers(operation, seed, config)
   const plan = () => planFor(operation, { topics: absentTopics(operation, seed) })
   const [problem] = plan().problems
   if (problem !== undefined) throw problem.place.error(problem.text)

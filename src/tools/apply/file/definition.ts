@@ -1,4 +1,3 @@
-import { entryOf } from '../../../base/lists.js'
 import { Place } from '../../../base/place.js'
 import type { ParsedSchema, SchemaType } from '../../../serde/formats/format.js'
 import type { InputAcl } from './acl-rules.js'
@@ -37,6 +36,8 @@ export interface InputVersion {
   readonly type: SchemaType
   readonly text: string
   readonly isImport: boolean
+  /** True if it is registered without a check of its compatibility. */
+  readonly isForced?: boolean
   /** The direct references. `subject` is written as the registry gets it. */
   readonly uses: readonly { readonly name: string; readonly subject: string; readonly target: InputVersion }[]
   readonly place: Place
@@ -58,7 +59,8 @@ export const EMPTY_DEFINITION: Definition = {
 export function inDependencyOrder(subjects: Definition['subjects']): InputVersion[] {
   const predecessors = new Map<string, InputVersion | undefined>()
   for (const { versions } of subjects.values()) {
-    for (const [index, { key }] of versions.entries()) entryOf(predecessors, key, () => versions[index - 1])
+    for (const [index, { key }] of versions.entries())
+      if (!predecessors.has(key)) predecessors.set(key, versions[index - 1])
   }
   const seen = new Set<string>()
   const ordered: InputVersion[] = []

@@ -40,6 +40,10 @@ export function parseOwns(given: unknown, root: Place): OwnedNames[] {
       const text = field === 'cluster' ? (place.at(field).flag(value) ? '*' : '!*') : place.text(value)
       const pattern = text.replace(field === 'user' ? /^!?(User:)?/ : /^!/, '')
       if (!/^[^*]*.$/.test(pattern)) throw place.error("expected a name, or a prefix with a final '*'")
+      // An exception that matches nothing would protect nothing.
+      const isTopic = section === 'topics' || field === 'topic'
+      if (isTopic ? /[^\w./*-]/.test(pattern) : /^\s|\s$|, /.test(pattern))
+        throw place.error('expected one name in each entry, without spaces around it')
       return { section, field, pattern, isException: text.startsWith('!'), place }
     }),
   )

@@ -81,7 +81,12 @@ test('one invalid entry prevents all changes, and each problem names its line', 
   await fails(withRest("users: { u: '$PASSWORD' }"), 1, /looks like a placeholder/)
   await fails(withRest("users: { 'User:u': x }"), 1, /write 'u'/)
   await fails(withRest('quotas: [{ user: app-*, producer_byte_rate: 1 }]'), 1, /expected one name/)
+  await fails(withRest("owns: { topics: [a*, '!a1, a2'] }"), 1, /one name in each entry/)
   assert.equal(await ok('export'), before)
+  assert.match(
+    await ok(`apply ${file('acls: [{ user: w, allow: write, topic: a, group: g }]')} -y`),
+    /on group g\n +! It has no effect/,
+  )
   await ok(withRest(`schemas: { s: { schema: '"string"', compatibility: NONE } }`))
 })
 
@@ -207,6 +212,12 @@ test('what a user may not see or change is an error, and never counts as missing
   await fails(`apply ${file('topics: [hidden]')} --dry-run`, 1, /TOPIC_AUTHORIZATION_FAILED/)
   await fails(`apply ${file('topics: { half: { config: { segment.ms: 1h } } }')} --dry-run`, 1, /configs of topic half/)
   await fails(`apply ${file(`schemas: { hidden-value: '"int"' }`)} --dry-run`, 1, /Authorization failed/)
+  await fails(
+    `apply ${file('owns: { topics: hid* }\ntopics: {}')} --prune --dry-run`,
+    0,
+    /may own topics that this user may not see/,
+  )
+  await fails('export', 1, /unless --only leaves that out/)
   await fails(`apply ${file('topics: [own-new]')} --dry-run`, 4, /has not validated the plan/)
   await fails(`apply ${file('users: { u: x }')} -y`, 1, /nothing was changed: .*alter on the cluster/)
   await fails(
@@ -220,6 +231,10 @@ test('a file without a replication factor seeds one node, with its ACLs enforced
   const { file } = await brokerForFiles(t)
   const seed = file(
     'topics: [a, b]\nusers: { u: secret }\nacls: [{ user: u, allow: read, topic: a }]\nquotas: [{ user: u, producer_byte_rate: 1MiB }]',
+  )
+  await assert.rejects(
+    startBroker({ seed: file('topics: { a: { replicationFactor: 3 } }') }),
+    /topics\.a: Unable to replicate/,
   )
   await using test = await startBroker({ seed })
   const login = 'org.apache.kafka.common.security.scram.ScramLoginModule required username="u" password="secret";'

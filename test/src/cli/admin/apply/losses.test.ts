@@ -54,6 +54,15 @@ for (const [before, after, isLoss, text] of [
   [{}, 'cleanup.policy: compact', true, /of 3 records, only the last of each key/],
   [{}, 'cleanup.policy: "compact,delete"', true, /only the last of each key/],
   [{ 'cleanup.policy': 'compact' }, 'retention.ms: 1d', false, /^$/],
+  [
+    { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '30d' },
+    'min.compaction.lag.ms: 0',
+    true,
+    /An earlier compaction/,
+  ],
+  [{ 'cleanup.policy': 'compact' }, 'min.compaction.lag.ms: 1d', false, /^$/],
+  [{ 'cleanup.policy': 'compact' }, 'delete.retention.ms: 1h', true, /Tombstones are deleted sooner/],
+  [{ 'min.compaction.lag.ms': '30d' }, 'min.compaction.lag.ms: 0, delete.retention.ms: 1h', false, /^$/],
   [{ 'cleanup.policy': 'compact', 'retention.ms': '1d' }, 'cleanup.policy: "compact,delete"', true, /up to 2 records/],
   [{ 'cleanup.policy': 'compact', 'retention.bytes': '1KiB' }, 'cleanup.policy: delete', true, /deletes up to/],
   [{ 'cleanup.policy': 'compact,delete' }, 'cleanup.policy: delete', false, /no longer compacted/],
@@ -99,13 +108,27 @@ test('a cluster-wide retention is judged for each topic that has none of its own
   assert.deepEqual((await (await withRecords(t, { 'retention.ms': '7d' })).warningsOf(shorter)).losing, [])
 })
 
-test('a topic that gets its own retention is protected before the cluster gets a shorter one', async t => {
-  const { file, run } = await withRecords(t)
-  const { stdout } = await run(
-    `apply ${file(`config: { log.retention.ms: 1d }\n${configOf('t', 'retention.ms: 7d')}`)} --dry-run`,
+test('the cluster gets a shorter retention only when a topic has got its own', async t => {
+  const { kafka, file, run, ok } = await withRecords(t)
+  kafka.fault({ api: 'IncrementalAlterConfigs', error: 'UNKNOWN_SERVER_ERROR', skip: 2, times: 1 })
+  const { stdout, stderr } = await run(
+    `apply ${file(`config: { log.retention.ms: 1d }\n${configOf('t', 'retention.ms: 7d')}`)} -y`,
   )
-  assert.match(stdout, /^~ topic t\n[^~]*~ cluster\n/)
   assert.doesNotMatch(stdout, /DATA LOSS/)
+  assert.match(stderr, /Stopped after 0 of 2 changes/)
+  assert.doesNotMatch(await ok('configs list --cluster'), /retention/)
+  kafka.fault({ api: 'IncrementalAlterConfigs', error: 'UNKNOWN_SERVER_ERROR', skip: 3, times: 1 })
+  await run(`apply ${file(`config: { log.retention.ms: 1d }\n${configOf('t', 'retention.ms: 7d')}`)} -y`)
+  assert.deepEqual(JSON.parse(await ok('export --json --only config,topics')), {
+    topics: { empty: 1, t: { partitions: 1, config: { 'retention.ms': '7d' } } },
+  })
+})
+
+test('what a stop between two steps would delete counts as a loss', async t => {
+  const { warningsOf } = await withRecords(t, { 'retention.ms': '7d' }, { options: { 'log.retention.hours': 24 } })
+  const longer = 'owns: { topics: t }\nconfig: { log.retention.ms: 7d }\n'
+  assert.deepEqual((await warningsOf(`${longer}topics: [t]`, ' --prune')).losing, [])
+  assert.deepEqual((await warningsOf(longer + configOf('t', 'segment.ms: 1h'), ' --prune')).losing, ['t'])
 })
 
 test('turning tiered storage off, or limiting its size, loses records', async t => {

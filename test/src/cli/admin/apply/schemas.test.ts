@@ -91,3 +91,28 @@ test('many subjects take few requests, and a registry without lists gives the sa
   for (const change of [withoutLists, shortPages, withoutPages])
     assert.deepEqual((await readFrom(change)).found, plain.found)
 })
+
+test('an earlier version cannot become the latest by its place in the list', async t => {
+  const { file, ok, fails } = await brokerForFiles(t)
+  const withVersions = (...versions: string[]) => `apply ${file(`schemas: { s: [${versions.join()}] }`)} -y`
+  await fails(withVersions(FIRST, SECOND, FIRST), 1, /s\[2\]: cannot become the latest/)
+  await ok(withVersions(FIRST, SECOND))
+  await fails(withVersions(SECOND, FIRST), 1, /s\[1\]: cannot become the latest/)
+
+  const seeded = await brokerForFiles(t, { schemas: { s: [COUNT, COUNT_2, COUNT] } })
+  assert.equal(await seeded.ok('export'), await ok('export'))
+})
+
+test('an export of a history that breaks its level loads into a new registry', async t => {
+  const { ok } = await brokerForFiles(t, {
+    schemas: { s: { versions: ['"string"', '"int"', '"long"'], compatibility: 'NONE' } },
+  })
+  await ok(
+    `apply ${(await brokerForFiles(t)).file(`schemas: { s: { schema: '"long"', compatibility: BACKWARD } }`)} -y`,
+  )
+  const exported = await ok('export')
+  assert.equal(exported.match(/force: true/g)?.length, 1)
+  const copy = await brokerForFiles(t)
+  await copy.ok(`apply ${copy.file(exported)} -y`)
+  assert.equal(await copy.ok('export'), exported)
+})

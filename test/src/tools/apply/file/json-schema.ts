@@ -50,6 +50,7 @@ export function seedSchema(): object {
     type: { enum: SCHEMA_TYPES },
     importPaths: listOf(TEXT),
     references: listOf(reference),
+    force: about('Registers this version even if it is incompatible with the earlier ones.', FLAG),
   }
   const isLongForm = { type: 'object', anyOf: ['file', 'schema', 'versions'].map(name => ({ required: [name] })) }
   const withLongForm = (longForm: object) => ({ anyOf: [{ allOf: [isLongForm, longForm] }, { not: isLongForm }] })
