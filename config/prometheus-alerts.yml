@@ -48,6 +48,20 @@ groups:
             On Kubernetes, `kubectl describe pod` says why a pod is Pending. Do not stop another node until this one is
             back. If it is gone for good, run `ottla cluster remove` with its id.
 
+      - alert: OttlaAlertsDisabled
+        expr: count by (job) (ottla_metrics_names_hidden == 1)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $value }} secured nodes of {{ $labels.job }} lack http.token, so the alerts for consumer lag, backups,
+            restores and mirrors do not work.
+          description: >-
+            Without a token, these nodes hide all series that name a topic or a group. Set http.token on each node, and
+            give it to Prometheus with `authorization` in the job. Until then, do not rely on OttlaConsumerGroupBehind,
+            OttlaBackupOld, OttlaScheduledBackupMissing, OttlaRestoreUnfinished, OttlaMirrorDown, OttlaMirrorBehind,
+            OttlaMirrorPartitionsStopped, OttlaMirrorProblems and OttlaPromotionUnfinished.
+
       - alert: OttlaNodeNotReady
         expr: ottla_ready == 0
         for: 5m

@@ -293,6 +293,9 @@ export const METRICS = {
   process_open_fds: metric('Open files and sockets. Only on Linux.'),
   process_max_fds: metric('Limit of open files and sockets. Only on Linux.'),
   ottla_metrics_omitted_series: metric('Series that were left out because of the limit per metric.'),
+  ottla_metrics_names_hidden: metric(
+    '1 if the series of topics, groups, backups and mirrors are left out, because a secured node lacks http.token.',
+  ),
 }
 
 export type MetricName = keyof typeof METRICS

@@ -19,7 +19,7 @@ import { SharePositions } from './share-positions.js'
 /** The maximum number of per-topic or per-group series that one metric may have. */
 export const SERIES_MAX = 50_000
 /** The labels that contain user-chosen names. */
-const NAMES = ['topic', 'consumergroup', 'backup', 'mirror']
+export const NAME_LABELS = ['topic', 'consumergroup', 'backup', 'mirror']
 /** After this much work on metrics, the collector pauses so that the node can handle requests. */
 const SLICE_MS: Millis = 3
 /** Quantiles are computed over the current and the previous period of this length. */
@@ -62,13 +62,13 @@ export class Collector {
     this.#eventLoop.times.beginPeriod()
   }
 
-  /** Reports all metrics. Without `showsNames`, it omits series that have one of the `NAMES`, or name a client. */
+  /** Reports all metrics. Without `showsNames`, it omits series that have one of `NAME_LABELS`, or name a client. */
   async collect(target: SeriesTarget, showsNames: boolean): Promise<void> {
     const counts = new Map<MetricName, number>()
     let omitted = 0
     const report: ReportSeries = (name, value, ...labels) => {
       const [first] = METRICS[name].labels
-      if (labels.length === 0 || !NAMES.includes(first!)) return target(name, value, ...labels)
+      if (labels.length === 0 || !NAME_LABELS.includes(first!)) return target(name, value, ...labels)
       if (!showsNames) return
       const count = (counts.get(name) ?? 0) + 1
       counts.set(name, count)
@@ -80,6 +80,7 @@ export class Collector {
     this.#parts.reportPod?.(report)
     await reportProcess(report)
     report('ottla_metrics_omitted_series', omitted)
+    report('ottla_metrics_names_hidden', Number(!showsNames))
   }
 
   close(): void {

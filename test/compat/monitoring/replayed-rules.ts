@@ -189,6 +189,16 @@ const STORIES: readonly Story[] = [
     fires: { '29m': false, '40m': false, '55m': true, '70m': false },
   },
   {
+    name: 'two secured nodes lack a token, and get it one after the other',
+    alert: 'OttlaAlertsDisabled',
+    interval: '1m',
+    series: {
+      [ofNode('ottla_metrics_names_hidden')]: '1x10 0x20',
+      'ottla_metrics_names_hidden{job="ottla",instance="b"}': '1x20 0x10',
+    },
+    fires: { '2m': false, '8m': true, '15m': true, '25m': false },
+  },
+  {
     name: 'a restore is forgotten for ten hours',
     alert: 'OttlaRestoreUnfinished',
     interval: '5m',

@@ -38,3 +38,12 @@ test('a secured node names topics only to those who have its token', async t => 
   assert.deepEqual(await Promise.all(['/livez', '/readyz', '/metrics'].map(statusOf)), [200, 200, 401])
   assert.equal((await scrape(closed, 'key')).get(END), 1)
 })
+
+test('only a node that hides names reports that it does, so that an alert can say so', async t => {
+  const users = { alice: 'secret' }
+  const isHiding = async (choices: Parameters<typeof startBrokerFor>[1], token?: string) =>
+    (await scrape(await startBrokerFor(t, choices), token)).get('ottla_metrics_names_hidden')
+  assert.equal(await isHiding({ users, options }), 1)
+  assert.equal(await isHiding({ users, options: { ...options, 'http.token': 'key' } }, 'key'), 0)
+  assert.equal(await isHiding({ options }), 0)
+})

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { METRICS } from '#src/services/metrics/catalog.js'
+import { METRICS, type MetricName } from '#src/services/metrics/catalog.js'
+import { NAME_LABELS } from '#src/services/metrics/collector.js'
 
 const PAGE = 'docs/reference/metrics.md'
 
@@ -20,4 +21,16 @@ test('alerts and dashboard use only metrics that exist, and the manual lists eve
   for (const name of both.match(/\b(kafka|ottla|process)_\w+/g)!) assert.ok(name in METRICS, name)
   const namesIn = (text: string) => new Set(text.match(/\bOttla[A-Z]\w+/g))
   assert.deepEqual(namesIn(readFileSync(PAGE, 'utf8')), namesIn(alerts))
+})
+
+test('OttlaAlertsDisabled names exactly the alerts that need series which a secured node hides', () => {
+  const rules = readFileSync('config/prometheus-alerts.yml', 'utf8').split('- alert: ').slice(1)
+  const needsNames = (rule: string) =>
+    [...rule.split('annotations:')[0]!.matchAll(/\b((?:kafka|ottla)_\w+)(\{topic=""\})?/g)].some(
+      ([, name, total]) => total === undefined && NAME_LABELS.includes(METRICS[name as MetricName].labels[0]!),
+    )
+  const nameOf = (rule: string) => rule.split('\n')[0]!
+  const notice = rules.find(rule => nameOf(rule) === 'OttlaAlertsDisabled') ?? ''
+  const named = notice.split('description:')[1]?.match(/\bOttla[A-Z]\w+/g)
+  assert.deepEqual(new Set(named), new Set(rules.filter(needsNames).map(nameOf)))
 })
