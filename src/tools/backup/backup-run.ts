@@ -163,6 +163,7 @@ export class BackupRun {
       ...security,
       problems: report.problems,
       notes: report.notes,
+      standingNotes: report.standingNotes,
       addedBytes: this.#writer.bytes,
     }
   }
@@ -175,7 +176,7 @@ export class BackupRun {
     const before = from.topics.find(({ name, id }) => name === SCHEMAS_TOPIC && id === null)
     try {
       const topic = await saveRegistry(registry, before, this.#writer, options.wallTime())
-      report.note(UNLISTED_NOTE)
+      report.noteStanding(UNLISTED_NOTE)
       return [topic]
     } catch (error) {
       if (!(error instanceof HttpError)) throw error

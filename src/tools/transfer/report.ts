@@ -78,6 +78,7 @@ function isAccepted({ kind, topic = '' }: Problem, acceptances: Acceptances): bo
 export class Report {
   readonly #problems = new Map<string, Problem>()
   readonly #notes = new Set<string>()
+  readonly #standingNotes = new Set<string>()
   readonly acceptances: Acceptances
 
   constructor(acceptances: Acceptances = {}) {
@@ -92,6 +93,10 @@ export class Report {
     return limited([...this.#notes], text => text)
   }
 
+  get standingNotes(): string[] {
+    return [...this.#standingNotes]
+  }
+
   problem(kind: ProblemKind, text: string, rest: Omit<Problem, 'kind' | 'text'> = {}): void {
     this.add([{ kind, ...rest, text }])
   }
@@ -103,6 +108,12 @@ export class Report {
 
   note(sentence: string): void {
     this.#notes.add(sentence)
+  }
+
+  /** Adds a note that describes a limit of the source and not an event, so that every run repeats it. */
+  noteStanding(sentence: string): void {
+    this.note(sentence)
+    this.#standingNotes.add(sentence)
   }
 }
 

@@ -140,13 +140,22 @@ class BackupRunner {
     })
   }
 
+  /**
+   * Whether standard error also gets the lines that each good backup would repeat. A single backup without a terminal
+   * omits them, because cron mails all that it prints, and a nightly mail would hide the one that matters.
+   */
+  get #showsRoutine(): boolean {
+    return this.#session.terminal.stdio.stderr.isTTY === true || this.#options.follow !== undefined
+  }
+
   async #announce(manifest: BackupManifest): Promise<void> {
     const session = this.#session
     const summary = summarizeBackup(manifest)
     const contents = [counted(summary.topics, 'topic'), counted(summary.groups, 'group')].join(' and ')
     const line = `Backup ${summary.id} has ${contents} as of ${summary.time}. It added ${sizeText(summary.addedBytes)}.`
     await session.show(summary, [line])
-    const notes = [...manifest.notes, ...this.#explainUnusedRegistry(manifest), ...(await this.#mark(manifest))]
+    const saved = manifest.notes.filter(note => this.#showsRoutine || !manifest.standingNotes?.includes(note))
+    const notes = [...saved, ...this.#explainUnusedRegistry(manifest), ...(await this.#mark(manifest))]
     const warnings = [...manifest.problems.map(one => `Problem: ${textOf(one)}`), ...notes.map(text => `Note: ${text}`)]
     for (const warning of warnings) if (!this.#warnings.has(warning)) session.terminal.note(warning)
     this.#warnings = new Set(warnings)
@@ -188,7 +197,7 @@ class BackupRunner {
   #announcePrune(plan: PrunePlan): void {
     const { terminal } = this.#session
     const { text, notes } = summarizePrune(plan)
-    if (plan.expired.length + plan.objects.length > 0) terminal.note(`Deleted ${text}.`)
+    if (this.#showsRoutine && plan.expired.length + plan.objects.length > 0) terminal.note(`Deleted ${text}.`)
     for (const note of notes) terminal.note(`Note: ${note}`)
   }
 }

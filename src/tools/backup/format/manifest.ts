@@ -73,6 +73,8 @@ export interface BackupManifest {
   readonly problems: readonly Problem[]
   /** Informational messages that do not indicate missing data. */
   readonly notes: readonly string[]
+  /** Those of the notes that every backup of this source repeats. Absent in backups from before version 0.34. */
+  readonly standingNotes?: readonly string[]
   /** The bytes of batches that this backup has added to the destination. */
   readonly addedBytes: number
   /** The pages that list the data objects, the oldest first. */
@@ -204,6 +206,7 @@ const MANIFEST = recordOf<StoredManifest>({
   problems: listOf(text),
   problemDetails: optional(listOf(recordOf({ kind: text, text }) as Guard<Problem>)),
   notes: listOf(text),
+  standingNotes: optional(listOf(text)),
   addedBytes: count,
   index: listOf(INDEX_REFERENCE),
   indexChunksMax: count,

@@ -69,7 +69,7 @@ function reportUnread(subject: string, error: unknown, report: Report): void {
   if (!(error instanceof Failure) || error.code === ErrorCode.NONE) throw error
   const sentence = `The options of ${subject} cannot be read: ${errorName(error.code)}.`
   if (isTemporary(error)) report.problem('configs-not-copied', sentence)
-  else report.note(sentence)
+  else report.noteStanding(sentence)
 }
 
 /**
@@ -92,7 +92,7 @@ async function addGroupOptions(
   const { found, refusals } = await readOptions(client, 'group', asked)
   for (const [id, sentence] of refusals) {
     if (expected.has(id)) report.problem('configs-not-copied', sentence, { group: id })
-    else report.note('Some classic or unused groups may have options that this user may not read.')
+    else report.noteStanding('Some classic or unused groups may have options that this user may not read.')
   }
   const all = unique([...byId.keys(), ...asked]).map(id => ({
     ...(byId.get(id) ?? { id, type: 'classic', offsets: [] }),

@@ -21,7 +21,7 @@ export async function readSecurity(
       if (hasCode(error, ErrorCode.SECURITY_DISABLED)) return []
       const sentence = `The ${subject} cannot be read: ${errorName(error.code)}.`
       // Brokers before Kafka 2.7 cannot list users. A note is enough, because a restore only prints their names.
-      if (part === 'users' && hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) report.note(sentence)
+      if (part === 'users' && hasCode(error, ErrorCode.UNSUPPORTED_VERSION)) report.noteStanding(sentence)
       else report.problem('security-not-copied', `${sentence} To do without them, add --without ${part}.`)
       return []
     }
@@ -29,7 +29,7 @@ export async function readSecurity(
   const acls = await read('acls', 'ACLs', () => findAcls(client, {}))
   const quotas = await read('quotas', 'quotas', () => allQuotas(client))
   const users = await read('users', 'names of SCRAM users', () => credentials(client))
-  if (users.length > 0) report.note('The protocol cannot read SCRAM passwords. Set them again after a restore.')
+  if (users.length > 0) report.noteStanding('The protocol cannot read SCRAM passwords. Set them again after a restore.')
   // Drop infinite quotas, which JSON cannot store and which limit nothing.
   const finite = quotas.map(({ entity, values }) => {
     return { entity, values: Object.fromEntries(Object.entries(values).filter(([, value]) => Number.isFinite(value))) }

@@ -215,7 +215,7 @@ test('what the user may not read is named, and schemas then come from their regi
   const strict = `backup ${folder} --topics open --without acls,quotas,users --no-group ${registry}`
   await alice.fails(strict, 4, /Consumer groups may be missing.*--without hidden/)
   const line = strict.replace('users --', 'users,hidden --')
-  await alice.fails(line, 0, /Note: .*REST API.*subjects without versions/)
+  await alice.fails(line, 0, /Note: .*REST API.*subjects without versions/, { isTTY: true })
   await using restored = await startBroker({ restore: folder, registry: true })
   for (const words of ['list', 'list --deleted', 'get --id 1', 'get --id 2', 'get :.other:c-value', 'level b-value']) {
     const [got, expected] = [restored, kafka].map(one => schemas.json(`schemas ${words} --registry ${one.registryUrl}`))
@@ -236,4 +236,33 @@ test('a folder that has lost its backups is not created again, except by --full'
   assert.deepEqual(readdirSync(join(path, 'share')), [])
   await ok(`backup ${folder} --topics mounted --full`)
   await ok(`backup ${join(path, 'elsewhere', 'nightly')} --topics mounted`)
+})
+
+test('a good scheduled backup prints only its result, and a terminal also gets the routine notes', async t => {
+  const own = await startBroker()
+  t.after(() => own.close())
+  const { ok, run, json } = commandsFor(own)
+  await ok('users set ann', { input: 'a long password' })
+  const line = `backup ${join(path, 'nightly')} --keep 0ms`
+  // The second night also deletes the first backup.
+  for (const night of [1, 2]) {
+    const { status, stdout, stderr } = await run(line)
+    assert.deepEqual({ status, stderr }, { status: 0, stderr: '' })
+    assert.match(stdout, new RegExp(`^Backup ${night}-\\w+ has .*\\n$`))
+  }
+
+  const { stderr } = await run(line, { isTTY: true })
+  assert.match(stderr, /Note: The protocol cannot read SCRAM passwords/)
+  assert.match(stderr, /Deleted 1 backup /)
+  assert.match(String((await json(line)).notes), /SCRAM passwords/)
+})
+
+test('a scheduled backup still reports what has happened since the last one', async t => {
+  const own = await startBroker({ records: { orders: ['a'] } })
+  t.after(() => own.close())
+  const { ok, run } = commandsFor(own)
+  const line = `backup ${join(path, 'eventful')}`
+  await ok(line)
+  await ok('topics delete orders --yes')
+  assert.match((await run(line)).stderr, /^Note: Topic 'orders' was deleted\.$/m)
 })
