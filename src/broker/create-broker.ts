@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import type { Api, DecodedFields, Encodable, Fields } from '#protocol/schema.js'
 import type { BrokerConfig } from '../config/broker-config.js'
 import { AuditLog } from '../request/audit/audit-log.js'
-import { demotingLogger } from '../runtime/logger.js'
+import { demotingLogger, silentLogger } from '../runtime/logger.js'
 import type { Millis } from '../runtime/ports.js'
 import { type BoundListener, NodeIdentity } from './network/identity.js'
 import { withinMemory } from './network/serving.js'
@@ -94,7 +94,8 @@ export function createBroker(configured: BrokerConfig, ports: BrokerPorts & Brok
     },
     start: async () => {
       // The audit log is never demoted, because a controller also makes changes while its node starts or stops.
-      running = new Node(config, { ...ports, logger }, identity, new AuditLog(ports.clock, ports.logger), fail)
+      const audit = new AuditLog(ports.clock, config.get('audit.log.enable') ? ports.logger : silentLogger)
+      running = new Node(config, { ...ports, logger }, identity, audit, fail)
       clusterId = running.clusterId
       await Promise.race([running.start(), Promise.race([failed, ended]).then(error => Promise.reject(error))])
       if (phase === 'starting') phase = 'running'

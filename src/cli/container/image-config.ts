@@ -10,8 +10,8 @@ import { chooseImageDirectory, IMAGE_VOLUME, namesLogDirectory } from '../node/d
 import { buildConfig, devProfile, type LoadedConfig } from '../node/load-config.js'
 import { type ImageOptions, readImageOptions } from './image-environment.js'
 
-/** The options that keep the image's default node: those of the HTTP servers, and the log directory. */
-const BESIDE_DEFAULTS = /^((http|registry|console|metrics\.otlp)\.|log\.dirs?$)/
+/** The options that keep the image's default node: those of the HTTP servers, the audit log and the log directory. */
+const BESIDE_DEFAULTS = /^((audit|http|registry|console|metrics\.otlp)\.|log\.dirs?$)/
 
 export interface ImageConfig {
   readonly options: ImageOptions & { readonly ok: true }

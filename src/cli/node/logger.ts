@@ -16,6 +16,8 @@ export type LogFormat = (typeof LOG_FORMATS)[number]
 
 export interface Logging {
   readonly logger: Logger
+  /** The logger for the line that says that the node is ready. Like the audit log, it has a fixed level. */
+  readonly readyLogger: Logger
   /** The log levels that admin tools read and set. */
   readonly loggers: BrokerLoggers
   readonly format: LogFormat
@@ -37,9 +39,10 @@ export async function createLogger(
   const root = format === 'text' ? await prettyLogger(level, output) : jsonLogger(level, output)
   // Track the child loggers: pino copies the level when it creates a child, so a change must be applied to each.
   const children = new Set<pino.Logger>([root])
-  const wrap = (logger: pino.Logger, isAudit = false): Logger => {
-    // The audit logger keeps its startup level, so that a client cannot silence it by changing the log level.
-    if (isAudit) logger.level = level
+  const wrap = (logger: pino.Logger, hasFixedLevel = false): Logger => {
+    // The level selects diagnostics. Programs wait for the ready line and auditors rely on the audit log, so these are
+    // written at every level, also one that a client sets. Only a start with 'silent' asks for no output at all.
+    if (hasFixedLevel) logger.level = level === 'silent' ? 'silent' : 'info'
     else children.add(logger)
     return {
       ...printableLogger(logger),
@@ -53,7 +56,7 @@ export async function createLogger(
       for (const logger of children) logger.level = (name ?? level).toLowerCase()
     },
   }
-  return { logger: wrap(root), loggers, format }
+  return { logger: wrap(root), readyLogger: wrap(root.child({}), true), loggers, format }
 }
 
 /** While standard output is blocked, this many bytes of log lines are kept. Further lines are dropped. */

@@ -259,7 +259,7 @@ async function serve(
     ...(showsCommand ? connectNotes(ready) : []),
   ]
   const fields = logging.format === 'json' ? readyFields(node) : {}
-  logger.info(fields, [readyLine(node.broker, process.uptime() * 1000), ...notes].join('; '))
+  logging.readyLogger.info(fields, [readyLine(node.broker, process.uptime() * 1000), ...notes].join('; '))
   tellParent(ready)
   onReady?.()
   void warnOfExposure(config, logger)

@@ -83,6 +83,9 @@ export const serverOptions = {
   'max.request.partition.size.limit': int(2000, 'Most partitions in a response to DescribeTopicPartitions.', {
     rule: atLeast(1),
   }),
+  'audit.log.enable': boolean(true, 'Logs administrative changes, at every log level except silent. Not in Kafka.', {
+    internal: true,
+  }),
   'unstable.api.versions.enable': boolean(false, 'Offers API versions that are still in development.', {
     internal: true,
   }),

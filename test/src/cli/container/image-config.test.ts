@@ -81,6 +81,10 @@ test('the variables for tests and monitoring keep the default node', () => {
   assert.equal(load({ OTTLA_CONTROLS: 'false' }).loaded.config.get('http.controls.enable'), false)
 })
 
+test('turning the audit log off keeps the default node', () => {
+  assert.equal(load({ KAFKA_AUDIT_LOG_ENABLE: 'false' }).loaded.config.get('audit.log.enable'), false)
+})
+
 test("the variables of Aiven's plugin name the store of tiered storage", () => {
   const { loaded } = load({
     KAFKA_NODE_ID: '1',

@@ -17,6 +17,17 @@ test('a client that raises the log level does not silence the audit log', async 
   assert.equal(JSON.parse(stdout).component, 'audit')
 })
 
+for (const [level, expected] of Object.entries({ warn: ['audit'], fatal: ['audit'], silent: [] })) {
+  test(`the level ${level} ${expected.length > 0 ? 'keeps' : 'ends'} the audit log`, async () => {
+    const script = `
+      const { createLogger } = await import('${new URL('../../../../src/cli/node/logger.js', import.meta.url)}')
+      const { logger } = await createLogger('${level}', 'json')
+      for (const component of ['server', 'audit']) logger.child({ component }).info({}, 'line')`
+    const { stdout } = await runOrThrow(process.execPath, ['--input-type=module', '-e', script])
+    assert.deepEqual(stdout.match(/(?<="component":")\w+/g) ?? [], expected)
+  })
+}
+
 test('lines for a file are written off the event loop, and none is lost at an uncaught error', t => {
   const path = join(scratchFolder(t), 'log')
   const script = `
