@@ -44,9 +44,10 @@ ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     HOME=/home/ottla
 # Folders have the owners and modes of the apache/kafka image, and a new volume inherits them. Group 0 may write, because
 # OpenShift runs a container with that group and an arbitrary user id. Every user may use the data folders.
+# Testcontainers edits the scripts in /etc/confluent.
 RUN ["sh", "-ec", "\
     mkdir -p /home/appuser /etc/kafka/secrets /mnt/shared/config /usr/logs /var/lib/kafka/data; \
-    chown -hR appuser:appuser /home/appuser /mnt/shared/config /opt/kafka /usr/logs; \
+    chown -hR appuser:appuser /home/appuser /etc/confluent /mnt/shared/config /opt/kafka /usr/logs; \
     chown -hR appuser:root /home/ottla /etc/kafka /var/lib/kafka; \
     chmod 775 /home/ottla /etc/kafka /etc/kafka/secrets /var/lib/kafka; \
     chmod 1777 /var/lib/kafka/data; \

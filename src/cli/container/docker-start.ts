@@ -1,3 +1,4 @@
+import type { BrokerConfig } from '../../config/broker-config.js'
 import { findUnreadSecurity } from '../../config/security/unread-variables.js'
 import { optionOfVariable } from '../../config/sources.js'
 import { loadConfig } from '../node/load-config.js'
@@ -8,10 +9,12 @@ import { complain } from '../output.js'
 import { loadImageConfig } from './image-config.js'
 
 /**
- * The messages that Kafka logs when it has started. Ottla logs them too, because Testcontainers and other tools wait
- * for one of them in the container's log.
+ * Returns the messages that Kafka logs when it has started; the last is from the time of ZooKeeper. Ottla logs them
+ * too, because Testcontainers and other tools wait for one of them in the container's log.
  */
-const READY_NOTE = 'Transitioning from RECOVERY to RUNNING; Kafka Server started'
+function readyNoteOf({ node }: BrokerConfig): string {
+  return `Transitioning from RECOVERY to RUNNING; Kafka Server started; [KafkaServer id=${node.nodeId}] started`
+}
 
 /**
  * Runs the node of a container with the options from its environment, mounted files and `VARIABLE=value` arguments.
@@ -32,7 +35,8 @@ export async function dockerStart(assignments: readonly string[]): Promise<numbe
   const logging = await createLogger(options.logLevel)
   for (const line of [...options.warnings, ...loaded.warnings]) logging.logger.warn({}, line)
   const { clock, transientErrors } = options
-  const choices = { readyNote: READY_NOTE, isImage: true, seed: options.seed ?? undefined, clock, transientErrors }
+  const readyNote = readyNoteOf(loaded.config)
+  const choices = { readyNote, isImage: true, seed: options.seed ?? undefined, clock, transientErrors }
   const clusterId = options.isClusterIdGiven ? { given: options.clusterId } : { assumed: options.clusterId }
   return runBroker(loaded.config, clusterId, logging, stopRequests, choices)
 }
@@ -58,5 +62,5 @@ export async function startFromFile(file: string, override: Readonly<Record<stri
   const logging = await createLogger('info')
   for (const line of [...loaded.warnings, ...(ignored.length > 0 ? [textOf(ignored)] : [])])
     logging.logger.warn({}, line)
-  return runBroker(loaded.config, {}, logging, stopRequests, { readyNote: READY_NOTE, isImage: true })
+  return runBroker(loaded.config, {}, logging, stopRequests, { readyNote: readyNoteOf(loaded.config), isImage: true })
 }

@@ -1,6 +1,7 @@
 /** Checks of the image's file system. They run in a container, or under chroot. */
 import assert from 'node:assert/strict'
 import { check, type SuiteContext } from '../../harness/checks.js'
+import { TESTCONTAINERS_MODULES, testcontainersStart } from '../../support/clients/testcontainers-starts.js'
 import { securedSetup } from '../../support/compose-commands.js'
 
 /** Runs a script with `bash -e` in a fresh copy of the image, whose only network is loopback. Returns its output. */
@@ -93,6 +94,21 @@ export async function imageChecks(context: SuiteContext, run: RunInImage): Promi
     const { script, output } = securedSetup('/var/lib/kafka', 9092, 9093)
     assert.match(await run('appuser', script), output)
   })
+  for (const module of TESTCONTAINERS_MODULES) {
+    await check(context, `the script of Testcontainers for ${module} starts a node, without an error`, async () => {
+      const ports = { client: 9093, broker: 9092, controller: 9094 }
+      const place = { scripts: '/etc/confluent/docker', host: '$(hostname -i)', ports }
+      const { variables, shell, steps, awaited } = testcontainersStart(module, place)
+      const assignments = Object.entries(variables).map(pair => pair.join('='))
+      const script = `
+        cat > /tmp/start <<'END'\n${steps.join('\n')}\nEND
+        ${assignments.join(' ')} ${shell} /tmp/start > /tmp/log 2> /tmp/errors &
+        until grep -qP '${awaited.source}' /tmp/log; do kill -0 $!; sleep 0.2; done
+        ottla topics create t -b 127.0.0.1:9093 >&2
+        cat /tmp/errors`
+      assert.equal(await run('1000:1000', script), '')
+    })
+  }
   await check(context, 'names are looked up in /etc/hosts, and then in DNS', async () => {
     const files = 'echo nameserver 127.0.0.1 > /etc/resolv.conf; echo 192.0.2.2 listed.test >> /etc/hosts'
     assert.equal(await run('0:0', `${files}; node -e '${LOOKUPS}'`), '192.0.2.1\n192.0.2.2\n')

@@ -2,13 +2,24 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import {
+  appendFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs'
+import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { PassThrough } from 'node:stream'
 import { after, test } from 'node:test'
 import { runTool } from '#src/cli/container/kafka-tools/run-tool.js'
 import { freePort } from '../../../harness/ports.js'
+import { TESTCONTAINERS_MODULES, testcontainersStart } from '../../../support/clients/testcontainers-starts.js'
 import { composeCommands, securedSetup, UNUSUAL_VARIABLES } from '../../../support/compose-commands.js'
 import { scratchFolder } from '../../../support/system/scratch-folder.js'
 
@@ -222,4 +233,55 @@ test('a controller passes the usual checks before any broker has started', withI
     assert.match(stdout, output, `${command}\n${stdout}${stderr}`)
     assert.equal(status, 0, command)
   }
+})
+
+/** Returns a copy of the image's /etc/confluent/docker, which a test may edit. */
+function confluentScripts(): string {
+  const copy = mkdtempSync(join(folder, 'confluent-'))
+  cpSync(`${root}/etc/confluent/docker`, copy, { recursive: true })
+  return copy
+}
+
+for (const module of TESTCONTAINERS_MODULES) {
+  test(`the script of Testcontainers for ${module} starts a node`, withImage, async context => {
+    const ports = { client: await freePort(), broker: await freePort(), controller: await freePort() }
+    const place = { scripts: confluentScripts(), host: '127.0.0.1', ports }
+    const { variables, shell, steps, awaited } = testcontainersStart(module, place)
+    const own = { KAFKA_LOG_DIRS: mkdtempSync(join(folder, 'data-')), KAFKA_HTTP_LISTENER: '' }
+    const options = inImage(real, { ...variables, ...own })
+    // With exec, the last step replaces the shell, so that the signal below reaches the node.
+    const node = spawn(shell, ['-ec', [...steps.slice(0, -1), `exec ${steps.at(-1)}`].join('\n')], options)
+    const ended = once(node, 'close')
+    context.after(() => node.kill('SIGKILL') && ended)
+    let errors = ''
+    node.stderr.on('data', text => (errors += text))
+    let isReady = false
+    for await (const line of createInterface({ input: node.stdout })) {
+      isReady = awaited.test(line)
+      if (isReady) break
+    }
+    assert.deepEqual({ isReady, errors }, { isReady: true, errors: '' })
+
+    const cluster = `-b 127.0.0.1:${ports.client}`
+    const script = `ottla topics create t ${cluster} >&2; echo kept | ottla produce t ${cluster} >&2`
+    assert.equal(spawnSync('sh', ['-ec', `${script}; ottla consume t ${cluster}`], options).stdout, 'kept\n')
+  })
+}
+
+test('the image has hostname, with which start scripts find their address', withImage, () => {
+  assert.equal(execFileSync('hostname', inImage(printing)), `${hostname()}\n`)
+})
+
+test('configure runs a line that a script has added, unless it only formats the log directory', withImage, () => {
+  const configure = join(confluentScripts(), 'configure')
+  const format = 'format --ignore-formatted -t ID -c /etc/kafka/kafka.properties'
+  appendFileSync(configure, `kafka-storage ${format}\nkafka-storage ${format} --add-scram USER\n`)
+  const output = execFileSync(configure, inImage(printing))
+  assert.equal(output, `ottla: kafka-tool -- kafka-storage ${format} --add-scram USER\n`)
+})
+
+test('launch gives no controller to a broker whose ZooKeeper is in another container', withImage, () => {
+  const variables = { KAFKA_ZOOKEEPER_CONNECT: 'zookeeper:2181', KAFKA_LISTENERS: 'PLAINTEXT://:9092' }
+  const output = execFileSync(`${root}/etc/confluent/docker/launch`, inImage(showingVariables, variables))
+  assert.doesNotMatch(output, /CONTROLLER/i)
 })
