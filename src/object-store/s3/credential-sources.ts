@@ -93,7 +93,8 @@ async function fromProfile(context: CredentialContext, name?: string, depth = 0)
   if (profile.has('credential_process')) return fromProcess(context, profile.get('credential_process')!)
   if (SSO_SETTINGS.some(setting => profile.has(setting))) {
     const { loadSsoCredentials } = await import('./sso.js')
-    const key = await loadSsoCredentials(name || context.variables.AWS_PROFILE || 'default', context.client)
+    const profileName = name || context.variables.AWS_PROFILE || 'default'
+    const key = await loadSsoCredentials(profileName, profile.get('sso_session'), context.client)
     return checked('the answer of AWS SSO', key, key.expiration?.toISOString())
   }
   expectUnset(profile, 'login_session')

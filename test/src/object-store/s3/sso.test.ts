@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { createHash } from 'node:crypto'
+import { createHash, randomUUID } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -7,10 +7,11 @@ import { startForwardProxy } from '../../../support/network/forward-proxy.js'
 import { failsAs } from '../../../support/stores/store-contract.js'
 import { mockBucket, mockNames, signerOf } from './support.js'
 
-const CONFIG = [
-  '[profile dev]\nsso_session = own\nsso_account_id = 1\nsso_role_name = reader\ndefaults_mode = auto',
-  '[sso-session own]\nsso_region = eu-west-1\nsso_start_url = https://start.test',
-].join('\n')
+const configOf = (session: string) =>
+  [
+    `[profile dev]\nsso_session = ${session}\nsso_account_id = 1\nsso_role_name = reader\ndefaults_mode = auto`,
+    `[sso-session ${session}]\nsso_region = eu-west-1\nsso_start_url = https://start.test`,
+  ].join('\n')
 
 /** An SSO profile. Only the proxy finds sso.test, whose keys are named after the role and the token. */
 async function ssoProfile(context: TestContext) {
@@ -18,7 +19,9 @@ async function ssoProfile(context: TestContext) {
   const { mock, open, file } = await mockBucket(context)
   const proxy = await startForwardProxy(Number(new URL(mock.endpoint).port))
   context.after(proxy.close)
-  const config = file('config', CONFIG)
+  // The SDK remembers the renewals of each session for as long as the process runs.
+  const session = randomUUID()
+  const config = file('config', configOf(session))
   const variables = {
     HOME: dirname(config),
     AWS_CONFIG_FILE: config,
@@ -42,10 +45,21 @@ async function ssoProfile(context: TestContext) {
   const logIn = (expiresAt: string): void => {
     mkdirSync(join(variables.HOME, '.aws/sso/cache'), { recursive: true })
     const token = { accessToken: 'first', expiresAt, clientId: 'c', clientSecret: 's', refreshToken: 'r' }
-    file(`.aws/sso/cache/${createHash('sha1').update('own').digest('hex')}.json`, JSON.stringify(token))
+    file(`.aws/sso/cache/${createHash('sha1').update(session).digest('hex')}.json`, JSON.stringify(token))
   }
   const get = (limits = {}) => open({ variables, location: { endpoint: mock.endpoint }, limits }).get('k', 99)
-  return { mock, proxy, logIn, get }
+  /** Answers the next `count` renewals with this status. Returns a function that counts all renewals. */
+  const failRenewals = (status: number, count: number) => {
+    const usual = mock.intercept!
+    let renewals = 0
+    mock.intercept = (request, answer) => {
+      if (request.path !== '/token' || ++renewals > count) return usual(request, answer)
+      answer.writeHead(status).end()
+      return true
+    }
+    return () => renewals
+  }
+  return { mock, proxy, logIn, get, failRenewals }
 }
 
 test('an SSO profile uses the token of the login, and renews it, through the proxy and without warnings', async t => {
@@ -77,4 +91,30 @@ test('a failure of SSO names its cause and no secret, and no other source is ask
   proxy.status = 200
   mock.intercept = (_request, answer) => answer.end('{"secretAccessKey":hunter2}') !== undefined
   await failsAs(get(), 'unavailable', /AWS SSO: the answer is not complete JSON$/)
+})
+
+test('a renewal that gets a 503 is repeated', async context => {
+  const { mock, logIn, get, failRenewals } = await ssoProfile(context)
+  logIn('2000-01-01T00:00:00Z')
+  failRenewals(503, 1)
+  await get()
+  assert.equal(signerOf(mock.requests.at(-1)!), 'reader-renewed us-east-1')
+})
+
+test('an outage during a renewal stays an outage while the SDK pauses, and a new login ends it', async context => {
+  const { logIn, get, failRenewals } = await ssoProfile(context)
+  logIn('2000-01-01T00:00:00Z')
+  failRenewals(503, Infinity)
+  await failsAs(get({ idleMs: 1000 }), 'unavailable', /AWS SSO: HTTP status 503(?!.*sso login)/)
+  await failsAs(get(), 'unavailable', /AWS SSO: HTTP status 503(?!.*sso login)/)
+  logIn('2999-01-01T00:00:00Z')
+  await get()
+})
+
+test('a refused renewal is not repeated, and asks for a login', async context => {
+  const { logIn, get, failRenewals } = await ssoProfile(context)
+  logIn('2000-01-01T00:00:00Z')
+  const countRenewals = failRenewals(400, Infinity)
+  await failsAs(get(), 'refused', /AWS SSO: HTTP status 400.*run `aws sso login --profile dev`$/)
+  assert.equal(countRenewals(), 1)
 })
