@@ -7,7 +7,7 @@ import type { Logger } from '../runtime/ports.js'
 import { counted } from '../runtime/text.js'
 import type { Authorizer } from '../security/acl/authorizer.js'
 import { quoted } from '../security/sasl/login-steps.js'
-import type { PeerLogin } from '../security/sasl/mechanism.js'
+import { OUTDATED_CREDENTIAL, type PeerLogin } from '../security/sasl/mechanism.js'
 import type { ServerConnection } from './connection.js'
 
 /** The APIs with which a client can revoke its own credential. Their responses reveal nothing but the outcome. */
@@ -47,7 +47,8 @@ export class RevokedLogins {
       const reason = connection.closed ? null : (connection.login?.findRevocation() ?? null)
       if (reason === null) continue
       const isSpared = this.#isOfNode(connection)
-      if (isSpared && this.#spared.has(connection)) continue
+      // An outdated login of a node needs no warning. Its session ends within a minute, and the node logs in again.
+      if (isSpared && (reason === OUTDATED_CREDENTIAL || this.#spared.has(connection))) continue
       if (isSpared) this.#spared.add(connection)
       else end(connection)
       const { session, listenerName } = connection

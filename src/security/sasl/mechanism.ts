@@ -59,6 +59,12 @@ export interface ListenerMechanisms {
   findRevocation(mechanism: string, user: string): string | null
 }
 
+/**
+ * The revocation of a login that this node checked against its own disk, if the cluster has another credential for that
+ * user. The password may still be the same, because each `ottla format` draws its own salt.
+ */
+export const OUTDATED_CREDENTIAL = "the SCRAM credential on this node's disk differs from the cluster's"
+
 /** The client's side of one login. */
 export interface ClientLogin {
   /**

@@ -72,6 +72,16 @@ test('users delete closes the connections of that user on all brokers and contro
   )
 })
 
+test('voters that were formatted one by one report no deleted credential, until it is deleted', async t => {
+  const nodes = await startSaslNodes(t, () => scramLogin('node'))
+  const readLogs = () => [1, 2, 3].map(nodes.logOf).join('\n')
+  assert.doesNotMatch(readLogs(), /deleted|keeping/)
+
+  await nodes.commandsOf('admin').ok('users delete node --force --yes')
+  await nodes.catchUp()
+  assert.match(readLogs(), /warn keeping .* of user "node" on listener CONTROLLER: its SCRAM credential was deleted/)
+})
+
 test('a new password closes nothing, and a deletion closes only the connections of its mechanism', async t => {
   const node = await startNode(t)
   const mechanisms = [alice, scramClient(SHA_512, 'alice', 'secret'), plainClient('alice', 'secret')]

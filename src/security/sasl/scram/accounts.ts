@@ -4,6 +4,7 @@ import { SCRAM_ITERATIONS_MIN, type ScramMechanism, textSalt } from '../../../me
 import type { Clock, Millis } from '../../../runtime/ports.js'
 import { isTokenExpired, splitPrincipal, tokenHmac } from '../../delegation-token.js'
 import { ANONYMOUS, type Principal, userPrincipal } from '../../principal.js'
+import { OUTDATED_CREDENTIAL } from '../mechanism.js'
 import { deriveKeys, isSameSecret } from './proof.js'
 
 /** The session lifetime of logins before this node's metadata has caught up. Short, as credentials may be stale. */
@@ -76,7 +77,8 @@ export class ScramAccounts {
   #watchStoredUser(user: string, { storedKey }: Keys): Account['findRevocation'] {
     return () => {
       const current = this.#users.get(user)
-      return current !== undefined && isSameSecret(current.storedKey, storedKey) ? null : DELETED
+      if (current === undefined) return DELETED
+      return isSameSecret(current.storedKey, storedKey) ? null : OUTDATED_CREDENTIAL
     }
   }
 

@@ -133,6 +133,19 @@ test('until metadata is published, users on the disk get a short session, and de
   }
 })
 
+test('a login with a user from the disk tells a replaced credential from a deleted one', async () => {
+  const { rig, begin } = await open()
+  rig.bootstrap.push(ALICE)
+  const step = await converse(begin(), alice)
+  assert.ok(step.kind === 'success')
+  rig.publish(ALICE)
+  assert.equal(step.findRevocation!(), null)
+  rig.publish(userRecord('alice', 'other'))
+  assert.match(step.findRevocation!()!, /differs from the cluster's/)
+  rig.publish(removalRecord('alice'))
+  assert.match(step.findRevocation!()!, /was deleted/)
+})
+
 test('a flag for channel binding is refused as in Kafka, and the log says what to change', async () => {
   const { begin } = await open(ALICE)
   for (const flag of ['y', 'p=tls-unique']) {
