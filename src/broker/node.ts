@@ -557,6 +557,7 @@ export class Node {
       knownController: (onClose: RequestContext['onClose']) =>
         knownController(this.#ports.clock, () => this.activeControllerId, onClose),
       loggers: this.#ports.loggers,
+      isDataTemporary: this.#ports.isDataTemporary,
       quorum: this.#quorum,
       openDirectories: this.#openDirectories,
       advertised: advertisedVersions(this.#image, this.#quorum, unstableVersions, this.clusterId, offersTelemetry),

@@ -2,7 +2,7 @@ import type { BrokerConfig } from './broker-config.js'
 import { unitMsOf } from './durations.js'
 import { inHashOrder, isInt } from './java-text.js'
 import type { ConfigMap } from './layers.js'
-import type { AnyOption, OptionScope } from './option.js'
+import { type AnyOption, longText, type OptionScope } from './option.js'
 import { brokerOptionOf, brokerSynonyms, findOption, optionsOf } from './options.js'
 import { MIN_ISR, MIN_ISR_DEFAULT, STORED_MIN_ISR_DEFAULT } from './replica-defaults.js'
 import { TOPIC_OPTION_NAMES, topicDefaults } from './topic-config.js'
@@ -229,7 +229,7 @@ function isStoredDefault(name: string, text: string | undefined): boolean {
 
 /** Describes an option whose default depends on the cluster, and is now `number`. */
 export function withDefault(described: DescribedConfig, number: number): DescribedConfig {
-  const [value, source] = [String(number), CONFIG_SOURCES.default]
+  const [value, source] = [longText(number), CONFIG_SOURCES.default]
   const synonyms = described.synonyms.slice(0, 1).map(({ name }) => ({ name, value, source }))
   return { ...described, value, configSource: source, synonyms }
 }

@@ -14,14 +14,11 @@ export const MIN_ISR = 'min.insync.replicas'
  */
 export const STORED_MIN_ISR_DEFAULT = `+${MIN_ISR_DEFAULT}`
 
-export const FACTOR_OPTIONS = [
-  'default.replication.factor',
-  'offsets.topic.replication.factor',
-  'transaction.state.log.replication.factor',
-  'share.coordinator.state.topic.replication.factor',
-] as const
-
-export type FactorOption = (typeof FACTOR_OPTIONS)[number]
+export type FactorOption =
+  | 'default.replication.factor'
+  | 'offsets.topic.replication.factor'
+  | 'transaction.state.log.replication.factor'
+  | 'share.coordinator.state.topic.replication.factor'
 
 /** Returns the replication factor that the user has set with this option, or null. */
 export function configuredFactor(config: BrokerConfig, name: FactorOption): number | null {

@@ -16,16 +16,13 @@ import {
   describeGroup,
   describeTopic,
   undescribable,
-  withDefault,
 } from '../config/describe.js'
-import { configuredFactor, defaultMinIsrFor, FACTOR_OPTIONS } from '../config/replica-defaults.js'
-import { systemFactor } from '../controller/internal-topics.js'
 import { topicNameProblem } from '../controller/topic-name.js'
-import { defaultFactorIn } from '../controller/topics/default-factor.js'
 import type { PublishedMetadata } from '../metadata/delta.js'
-import { type ClusterImage, ResourceType } from '../metadata/image.js'
+import { ResourceType } from '../metadata/image.js'
 import { handler } from '../request/handler.js'
 import { configDenial } from '../security/acl/config-resources.js'
+import { findAutomaticDefaults, syncDefaults, withDefaults } from './support/automatic-defaults.js'
 import type { BrokerLoggers } from './support/broker-loggers.js'
 import { reportNoEffects } from './support/no-effects.js'
 import { RepeatedItems } from './support/repeated-items.js'
@@ -35,6 +32,7 @@ export interface DescribeConfigsServices {
   readonly metadata: PublishedMetadata
   readonly config: () => BrokerConfig
   readonly loggers: BrokerLoggers
+  readonly isDataTemporary?: boolean | undefined
 }
 
 type Resource = DescribeConfigsRequest['resources'][number]
@@ -97,7 +95,7 @@ export const describeConfigs = handler(
 )
 
 function describe(services: DescribeConfigsServices, resource: Resource, question: DescribeQuestion): Result {
-  const { metadata, config, brokerId, loggers } = services
+  const { metadata, config, brokerId, loggers, isDataTemporary = false } = services
   const { resourceType, resourceName } = resource
   // As in Kafka, a successful result has an empty error message instead of null.
   const success = (configs: readonly DescribedConfig[]): Result => {
@@ -105,18 +103,20 @@ function describe(services: DescribeConfigsServices, resource: Resource, questio
   }
   const problem = undescribable(resourceType, resourceName, brokerId)
   if (problem !== null) return failure(resource, ErrorCode.INVALID_REQUEST, problem)
-  const { configs, topics, cluster } = metadata.image
+  const { configs, topics } = metadata.image
   const overrides = configs.of(resourceType, resourceName)
   switch (resourceType) {
     case ResourceType.TOPIC: {
       const illegal = topicNameProblem(resourceName)
       if (illegal !== null) return failure(resource, ErrorCode.INVALID_TOPIC_EXCEPTION, illegal)
       if (topics.byName(resourceName) === undefined) return failure(resource, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, '')
-      return success(describeTopic(config(), overrides, question))
+      return success(withDefaults(describeTopic(config(), overrides, question), syncDefaults(isDataTemporary)))
     }
-    case ResourceType.BROKER:
+    case ResourceType.BROKER: {
       if (resourceName === '') return success(describeClusterDefault(config(), question))
-      return success(withReplicaDefaults(describeBroker(config(), question), config(), cluster))
+      const defaults = findAutomaticDefaults(config(), metadata.image, isDataTemporary)
+      return success(withDefaults(describeBroker(config(), question), defaults))
+    }
     case ResourceType.BROKER_LOGGER:
       return success(describeLoggers(loggers, question))
     case ResourceType.CLIENT_METRICS:
@@ -124,25 +124,6 @@ function describe(services: DescribeConfigsServices, resource: Resource, questio
     default:
       return success(describeGroup(config(), overrides, question))
   }
-}
-
-/** Replaces the defaults that depend on the number of brokers by the values that a new topic would get now. */
-function withReplicaDefaults(entries: readonly DescribedConfig[], config: BrokerConfig, cluster: ClusterImage) {
-  const [ofTopics, ofOffsets, ofTransactions, ofShares] = FACTOR_OPTIONS
-  const factor = defaultFactorIn(cluster)
-  const system = Math.max(factor, systemFactor(config, cluster))
-  const defaults = new Map([
-    [ofTopics, factor],
-    [ofOffsets, system],
-    [ofTransactions, system],
-    [ofShares, system],
-    ['transaction.state.log.min.isr', defaultMinIsrFor(configuredFactor(config, ofTransactions) ?? system)],
-    ['share.coordinator.state.topic.min.isr', defaultMinIsrFor(configuredFactor(config, ofShares) ?? system)],
-  ])
-  return entries.map(entry => {
-    const value = entry.configSource === CONFIG_SOURCES.default ? defaults.get(entry.name) : undefined
-    return value === undefined ? entry : withDefault(entry, value)
-  })
 }
 
 function describeLoggers(loggers: BrokerLoggers, { keys }: DescribeQuestion): readonly DescribedConfig[] {

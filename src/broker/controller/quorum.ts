@@ -12,7 +12,6 @@ import { repairFolder } from '../../raft/repair/folder-check.js'
 import type { NodeDirectories } from '../directories/directories.js'
 import type { BrokerPorts } from '../ports.js'
 
-const LINGER = 'controller.quorum.append.linger.ms'
 /** How long the leader holds a metadata fetch while there are no new records. Kafka also hardcodes this. */
 const FETCH_WAIT_MS_MAX = 500
 /** The limit on metadata log bytes buffered for a stalled disk. It fits four maximum-size batches. */
@@ -66,8 +65,7 @@ export function openQuorum(
       requestTimeoutMs,
       onDenied,
     }),
-    // Default to 0, as Kafka's default delays each commit. Appends in one event loop turn are still synced together.
-    lingerMs: config.staticConfig.has(LINGER) ? config.get(LINGER) : 0,
+    lingerMs: config.get('controller.quorum.append.linger.ms'),
     snapshotLimits: {
       recordBytesBetween: config.get('metadata.log.max.record.bytes.between.snapshots'),
       intervalMs: config.get('metadata.log.max.snapshot.interval.ms'),

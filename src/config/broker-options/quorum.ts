@@ -19,8 +19,9 @@ export const quorumOptions = {
   ),
   'controller.quorum.election.backoff.max.ms': int(1000, 'Largest pause before a new election.', { rule: atLeast(0) }),
   'controller.quorum.append.linger.ms': int(
-    25,
-    'How long the leader collects metadata records before it appends them.',
+    0,
+    'How long the leader collects metadata records before it appends them. With 0, the records of one event loop ' +
+      "turn are still synced together. Kafka's default, 25, delays each commit.",
     { rule: atLeast(0) },
   ),
   'controller.quorum.request.timeout.ms': int(2000, 'Time limit of requests inside the quorum.', { rule: atLeast(0) }),

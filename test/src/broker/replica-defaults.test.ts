@@ -177,3 +177,33 @@ test('a broker whose file lowers the minimum warns with a command that undoes it
   await ok(/To undo it, run: ottla (.*)/.exec(line!.message)![1]!)
   await reaches('orders', { replicas: 3, minIsr: 2 })
 })
+
+test('a broker describes the minimum that a new topic gets', async t => {
+  const { start, describe, shapeOf, ok } = await begin(t)
+  const expectAsDescribed = async (topic: string, minIsr: number) => {
+    await ok(`topics create ${topic}`)
+    assert.equal((await shapeOf(topic)).minIsr, minIsr)
+    assert.equal((await describe(ResourceType.BROKER, '1', MIN_ISR))?.value, String(minIsr))
+  }
+  await Promise.all([start(1), start(2)])
+  await expectAsDescribed('of-two', 1)
+  await start(3)
+  await expectAsDescribed('of-three', 2)
+  await ok(`configs set --cluster ${MIN_ISR}=1 --yes`)
+  await expectAsDescribed('chosen', 1)
+})
+
+test('a broker describes an internal topic as it is, or as it would be created', async t => {
+  const { start, address, describe, reaches, ok } = await begin(t)
+  const readValue = async (name: string) => (await describe(ResourceType.BROKER, '1', name))?.value
+  await Promise.all([start(1), start(2)])
+  await ok(`configs set --cluster ${MIN_ISR}=2 --yes`)
+  assert.equal(await readValue('transaction.state.log.min.isr'), '2')
+  await askAddress(address, FindCoordinator, { keyType: 1, coordinatorKeys: ['a'] })
+  await reaches('__transaction_state', { replicas: 2, minIsr: 2 })
+
+  await ok(`configs set --topic __transaction_state ${MIN_ISR}=1 --yes`)
+  await ok('topics alter __transaction_state --replication-factor 1 --yes')
+  assert.equal(await readValue('transaction.state.log.replication.factor'), '1')
+  assert.equal(await readValue('transaction.state.log.min.isr'), '1')
+})

@@ -99,11 +99,15 @@ function shorten(config: DescribedConfig): RecordedConfig {
   return [...start, config.configSource, Number(config.isSensitive), synonyms]
 }
 
-/** Replaces the defaults that differ from Kafka's: Ottla syncs writes, keeps offsets longer, and hides aborted jobs. */
+/**
+ * Replaces the defaults that differ from Kafka's: Ottla syncs writes, appends metadata at once, keeps offsets longer,
+ * and hides aborted jobs.
+ */
 function withOwnDefault(configs: unknown): unknown {
   return JSON.parse(
     JSON.stringify(configs)
       .replace(/(flush(?:\.interval)?\.messages"),"9223372036854775807"/g, '$1,"1"')
+      .replaceAll('quorum.append.linger.ms","25"', 'quorum.append.linger.ms","0"')
       .replaceAll('"offsets.retention.minutes","10080"', '"offsets.retention.minutes","576000"')
       .replaceAll('"share.isolation.level","read_uncommitted"', '"share.isolation.level","read_committed"'),
   )

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { LONG_MAX_TEXT } from '#src/config/option.js'
 import { describeConfigs } from '#src/handlers/describe-configs.js'
 import { kafkaConfigNames } from '../config/recorded.js'
 import { call, TestCluster } from './admin-support.js'
@@ -9,10 +10,10 @@ import { call, TestCluster } from './admin-support.js'
 const levels = new Map([['root', 'INFO']])
 const loggers = { levels: () => levels, setLevel: () => {} }
 
-function begin() {
+function begin(isDataTemporary = false) {
   const cluster = new TestCluster()
   cluster.createTopic('t', 1, { 'retention.ms': '5' })
-  const services = { brokerId: 1, metadata: cluster, config: cluster.config, loggers }
+  const services = { brokerId: 1, metadata: cluster, config: cluster.config, loggers, isDataTemporary }
   return async (resources: readonly (readonly [number, string, ...string[]])[], more = {}, apiVersion = 4) => {
     const request = {
       resources: resources.map(([resourceType, resourceName, ...keys]) => {
@@ -162,4 +163,22 @@ test('a request may describe 10,000 groups without configs of their own', async 
 
 test('made-up names of groups cannot cause a huge response', async () => {
   await assert.rejects(begin()(groupsOf(40_000), { includeDocumentation: true }), { code: ErrorCode.INVALID_REQUEST })
+})
+
+for (const [data, isTemporary, expected] of [
+  ['lasting', false, '1'],
+  ['temporary', true, LONG_MAX_TEXT],
+] as const) {
+  test(`the sync default of ${data} data is described as it applies`, async () => {
+    const results = await begin(isTemporary)([
+      [4, '1', 'log.flush.interval.messages'],
+      [2, 't', 'flush.messages'],
+    ])
+    for (const { configs } of results) assert.equal(configs[0]!.value, expected)
+  })
+}
+
+test('the quorum is described as appending without a delay, as it does by default', async () => {
+  const [result] = await begin()([[4, '1', 'controller.quorum.append.linger.ms']])
+  assert.equal(result!.configs[0]!.value, '0')
 })
