@@ -2,6 +2,7 @@ import { topicConfigOf } from '../config/topic-config.js'
 import { DirectoryId, isOnlineDirectory } from '../metadata/directory-id.js'
 import { type ClusterImage, type MetadataImage, type PartitionImage, ResourceType } from '../metadata/image.js'
 import { metadataAllows } from '../metadata/metadata-version.js'
+import { isFormerBroker } from '../metadata/registration/former-broker.js'
 import type { ControllerContext } from './command.js'
 
 export const ELR_FEATURE = 'eligible.leader.replicas.version'
@@ -22,6 +23,11 @@ export function isCordoned(cluster: ClusterImage, brokerId: number): boolean {
   const broker = cluster.broker(brokerId)
   if (broker === undefined || broker.directories.length === 0) return false
   return broker.directories.every(directory => broker.cordonedDirectories?.includes(directory) ?? false)
+}
+
+/** Whether the controller may place new replicas on a registered broker. It may be down, as for a restart. */
+export function takesReplicas(cluster: ClusterImage, brokerId: number): boolean {
+  return !isCordoned(cluster, brokerId) && !isFormerBroker(cluster, brokerId)
 }
 
 /** The directory of a new replica: the broker's only directory, or UNASSIGNED if the broker must choose. */

@@ -4,6 +4,7 @@ import type { BrokerConfig } from '../config/broker-config.js'
 import { configuredFactor, defaultMinIsrFor, MIN_ISR, REPLICAS_DEFAULT } from '../config/replica-defaults.js'
 import { REMOTE_METADATA_TOPIC } from '../config/tiering/tiering-settings.js'
 import type { ClusterImage, MetadataImage } from '../metadata/image.js'
+import { countBrokers } from '../metadata/registration/former-broker.js'
 import { hasKafkaController } from '../metadata/replica-marks.js'
 import type { RequestContext } from '../request/request-context.js'
 import type { Millis } from '../runtime/ports.js'
@@ -28,7 +29,7 @@ export function isSystemTopic(name: string, config: BrokerConfig): boolean {
  * default. Kafka's controller would turn -1 into a single replica, so it is always asked for 3.
  */
 export function systemFactor(config: BrokerConfig, cluster: ClusterImage): number {
-  const expected = Math.max(cluster.brokers.size, config.get('default.replication.factor'))
+  const expected = Math.max(countBrokers(cluster), config.get('default.replication.factor'))
   return expected >= REPLICAS_DEFAULT || hasKafkaController(cluster) ? REPLICAS_DEFAULT : -1
 }
 

@@ -127,6 +127,7 @@ export class ControllerRole {
       listeners: () => identity.controllerListeners,
       register: request => channel.call(ControllerRegistration, request, clock.now() + REGISTRATION_MS_MAX),
       refusesAcls: refusesAcls(config.values),
+      isControllerOnly: !config.node.roles.broker,
       isVoter: () => quorum.voters.some(({ key }) => key.id === config.node.nodeId),
       clock,
       logger,

@@ -8,10 +8,12 @@ import { topicConfigs } from '../../kafka-client/admin/configs.js'
 import { endpointText } from '../../kafka-client/admin/controllers.js'
 import { describeQuorum } from '../../kafka-client/admin/quorum.js'
 import { moving, withCopiedBytes } from '../../kafka-client/admin/reassignments.js'
+import { registeredBrokers } from '../../kafka-client/admin/registrations.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
 import { HEALTHS, healthOf, worstHealth } from '../../kafka-client/admin/topics.js'
 import { checked } from '../../kafka-client/failure.js'
 import { findTopics, getTopics } from '../../kafka-client/partitions.js'
+import { nodesText } from '../../runtime/text.js'
 import type { AdminSession } from './session.js'
 import { type Columns, counted, sizeText, table } from './table.js'
 
@@ -24,13 +26,16 @@ export async function describe(session: AdminSession): Promise<void> {
   const configs = await topicConfigs(client, topics, ['min.insync.replicas'])
   const all = topics.flatMap(topic => topic.partitions)
   const healths = groupBy(all, partition => healthOf(partition, configs))
-  const brokers = summarizeBrokers(metadata, all)
+  const registered = (await registeredBrokers(client)).map(({ brokerId }) => brokerId)
+  const brokers = summarizeBrokers(metadata, all, registered)
+  const down = brokers.filter(({ state }) => state === 'down').map(({ broker }) => broker)
   const health = worstHealth([...healths.keys()])
   const partitions = Object.fromEntries(HEALTHS.map(one => [one, healths.get(one)?.length ?? 0]))
   const problems = HEALTHS.filter(one => one !== 'ok' && healths.has(one)).map(one => `${partitions[one]} ${one}`)
+  const verdict = problems.join(', ') || (down.length > 0 ? `no broker runs on ${nodesText(down)}` : 'all healthy')
   await session.show({ id: metadata.clusterId, health, topics: topics.length, partitions, brokers }, [
     `Cluster ${metadata.clusterId}`,
-    `${counted(topics.length, 'topic')}, ${counted(all.length, 'partition')}: ${problems.join(', ') || 'all healthy'}`,
+    `${counted(topics.length, 'topic')}, ${counted(all.length, 'partition')}: ${verdict}`,
     ...table(brokers, {
       BROKER: 'broker',
       STATE: 'state',

@@ -21,7 +21,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   'cluster describe': ['-b localhost:9092'],
   'cluster quorum': ['--json', '--verbose'],
   'cluster safe-to-stop': ['2 --wait 10m', '4 5 --json'],
-  'cluster remove': ['4 --dry-run', '4 5 --throttle 100MiB'],
+  'cluster remove': ['4 --dry-run', '4 5 --throttle 100MiB', '1 --keep-voter'],
   'cluster add-voter': ['4', '4 --endpoint CONTROLLER://kafka-4:9093 --dry-run'],
   'cluster remove-voter': ['3'],
   'cluster log-dirs': ['orders'],

@@ -11,7 +11,7 @@ import type { MetadataRecord } from '../../metadata/record.js'
 import { growingTopicIds, growsUntil, growthRecord } from '../../metadata/replica-marks.js'
 import type { Millis } from '../../runtime/ports.js'
 import { named } from '../../runtime/text.js'
-import { isActiveBroker, isCordoned } from '../cluster-view.js'
+import { isActiveBroker, takesReplicas } from '../cluster-view.js'
 import type { Command, ControllerContext } from '../command.js'
 import { isSystemTopic } from '../internal-topics.js'
 import { partitionChanger } from '../partitions/partition-changer.js'
@@ -26,7 +26,7 @@ export function configuredFactorOf({ config }: ControllerContext, topicName: str
 
 /** Counts brokers that are down too, so that a topic created during a restart gets as many replicas as any other. */
 export function defaultFactorIn(cluster: ClusterImage): number {
-  return defaultFactorFor([...cluster.brokers.keys()].filter(id => !isCordoned(cluster, id)).length)
+  return defaultFactorFor([...cluster.brokers.keys()].filter(id => takesReplicas(cluster, id)).length)
 }
 
 /** Marks a new topic with the default factor, if it lacks replicas. */
@@ -42,7 +42,7 @@ export function endGrowth({ image }: ControllerContext, topicId: string): Metada
 export const growTopics: Command<void> = context => {
   const { image, clock } = context
   const { cluster } = image
-  const brokers = [...cluster.brokers.keys()].filter(id => isActiveBroker(cluster, id) && !isCordoned(cluster, id))
+  const brokers = [...cluster.brokers.keys()].filter(id => isActiveBroker(cluster, id) && takesReplicas(cluster, id))
   const change = partitionChanger(context)
   const records: MetadataRecord[] = []
   const grown: string[] = []

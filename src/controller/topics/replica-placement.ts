@@ -2,7 +2,7 @@ import { ApiError, ErrorCode } from '#protocol/errors.js'
 import { entryOf } from '../../base/lists.js'
 import type { ClusterImage } from '../../metadata/image.js'
 import type { Random } from '../../runtime/ports.js'
-import { isCordoned } from '../cluster-view.js'
+import { takesReplicas } from '../cluster-view.js'
 
 /** One rack's brokers in random order. The starting broker advances round-robin with each partition. */
 interface BrokerRing {
@@ -36,8 +36,8 @@ export class ReplicaPlacer {
   #placed = 0
 
   /**
-   * Places replicas only on registered brokers that have an uncordoned directory. Brokers that are shutting down are
-   * skipped, unless `usesStopping` lets them count as fenced.
+   * Places replicas only on the brokers that `takesReplicas` allows. Brokers that are shutting down are skipped,
+   * unless `usesStopping` lets them count as fenced.
    */
   constructor(cluster: ClusterImage, random: Random, { usesStopping = false } = {}) {
     this.#random = random
@@ -45,7 +45,7 @@ export class ReplicaPlacer {
     for (const broker of cluster.brokers.values()) {
       // A fenced broker has finished its shutdown, even if the flag is still set.
       if (broker.inControlledShutdown && !broker.fenced && !usesStopping) continue
-      if (isCordoned(cluster, broker.id)) continue
+      if (!takesReplicas(cluster, broker.id)) continue
       const rack = entryOf(byRack, broker.rack, () => ({ unfenced: [], fenced: [] }))
       const isFenced = broker.fenced || broker.inControlledShutdown
       ;(isFenced ? rack.fenced : rack.unfenced).push(broker.id)

@@ -13,6 +13,7 @@ import { SEED_FEATURE } from '../seed-marks.js'
 import { registeredFeatures } from '../supported-features.js'
 import { NO_AUTHORIZER_FEATURE } from './authorizer-feature.js'
 import { COPY_FEATURE } from './copy-feature.js'
+import { formerBrokerFeature } from './former-broker.js'
 
 export interface ControllerRegistrarParts {
   readonly controllerId: number
@@ -23,6 +24,8 @@ export interface ControllerRegistrarParts {
   /** Sends a request to the active controller. Rejects with ApiError if there is no response. */
   readonly register: (request: ControllerRegistrationRequest) => Promise<ControllerRegistrationResponse>
   readonly isVoter: () => boolean
+  /** True if this node lacks the broker role. */
+  readonly isControllerOnly?: boolean
   /** True if this node would stop at the first ACL. */
   readonly refusesAcls?: boolean
   readonly clock: Clock
@@ -107,7 +110,8 @@ export class ControllerRegistrar implements MetadataSubscriber {
   }
 
   async #register(): Promise<boolean> {
-    const { controllerId, incarnationId, listeners, register, refusesAcls, logger } = this.#parts
+    const { controllerId, incarnationId, listeners, register, refusesAcls, isControllerOnly, logger } = this.#parts
+    const formerBroker = isControllerOnly ? this.#image!.cluster.broker(controllerId) : undefined
     try {
       const request = {
         controllerId,
@@ -120,6 +124,7 @@ export class ControllerRegistrar implements MetadataSubscriber {
           DEMOTION_FEATURE,
           SEED_FEATURE,
           ...(refusesAcls ? [NO_AUTHORIZER_FEATURE] : []),
+          ...(formerBroker ? [formerBrokerFeature(formerBroker)] : []),
         ],
       }
       const { errorCode, errorMessage } = await register(request)

@@ -26,6 +26,8 @@ export interface AbsentNode {
   readonly silentMs?: Millis | undefined
   /** True if the controller has not noticed the absence yet. */
   readonly isListed?: boolean
+  /** True for a voter that runs while its broker address does not answer, as it does without the broker role. */
+  readonly mayBeControllerOnly?: boolean
 }
 
 export interface NodeEvidence {
@@ -57,7 +59,10 @@ export async function findAbsentNodes(evidence: NodeEvidence, visit: Visit): Pro
 
   const gone = following === null ? [] : unreached.filter(id => !following.includes(id))
   return sortedBy(unique([...overview.down, ...gone]), id => id).map((id): AbsentNode => {
-    if (following?.includes(id)) return { id, state: 'starting' }
+    if (following?.includes(id)) {
+      const isVoter = quorum !== 'lost' && quorum?.voters.some(({ replicaId }) => replicaId === id) === true
+      return { id, state: 'starting', mayBeControllerOnly: isVoter && !answering.includes(id) }
+    }
     if (answering.includes(id)) return { id, state: following === null ? 'starting' : 'cut-off' }
     const silentMs = quorum === 'lost' || quorum === null ? undefined : silenceOf(quorum, id)
     return { id, state: 'down', silentMs, isListed: gone.includes(id) }
@@ -108,11 +113,19 @@ function explain(state: AbsentNode['state'], nodes: readonly AbsentNode[]) {
   const isOne = ids.length === 1
   const [runs, does, its] = isOne ? ['runs', 'does', 'its'] : ['run', 'do', 'their']
   if (state === 'starting') {
+    const controllers = nodes.filter(({ mayBeControllerOnly }) => mayBeControllerOnly).map(({ id }) => id)
     return {
       problem: `${subject} ${runs}, but ${does} not serve clients.`,
       fix:
         `Wait: a node first recovers its logs when it starts. If this lasts, read the log of ${names}, and check ` +
         `that ${its} advertised.listeners include the listener of this client.`,
+      ...(controllers.length > 0 && {
+        alternative: {
+          text: `Only if process.roles of ${nodesText(controllers)} is now just controller, remove the old broker role:`,
+          commands: [`ottla cluster remove ${controllers.join(' ')} --keep-voter`],
+          needs: { drain: controllers.map(node => ({ node })) },
+        },
+      }),
     }
   }
   if (state === 'cut-off') {

@@ -2,6 +2,8 @@
  * `ottla cluster remove`. Each step skips work that is already done, so an interrupted run can simply be repeated:
  *
  *   cordon and drain -> remove as voter -> unregister the broker -> delete its options -> unregister the controller
+ *
+ * With --keep-voter it only drains and unregisters the broker. The options stay, because the controller uses them too.
  */
 
 import { ascending, sortedBy, unique } from '../../../base/lists.js'
@@ -21,13 +23,18 @@ import { type CarryOptions, carryOut } from '../../../tools/balance/carry-out.js
 import { drain, drainPlan, expectAllVisible } from '../../../tools/balance/drain.js'
 import { readLayout } from '../../../tools/balance/read-layout.js'
 import type { MoveFlags } from '../moves/flags.js'
-import { runPlan } from '../moves/run-plan.js'
+import { type Job, runPlan } from '../moves/run-plan.js'
 import type { AdminSession } from '../session.js'
 import { closingLines, countWarnings, idsOf, rejoinText, removalLine, upgradeLines } from './voters.js'
 
 const POLL_MS = 100
 /** How long to watch whether an unregistered controller registers again, as a running Kafka controller does. */
 const REGISTER_AGAIN_MS = 1000
+const KEEP_VOTER_HINT = 'To remove only the broker of a node that remains a controller, add --keep-voter.'
+
+interface RemoveFlags extends MoveFlags {
+  readonly keepVoter?: boolean
+}
 
 interface LeavingNode {
   readonly id: number
@@ -41,17 +48,69 @@ interface LeavingNode {
   readonly options: VoterOptions | null
 }
 
-export async function remove(session: AdminSession, flags: MoveFlags, given: readonly number[]): Promise<void> {
+export async function remove(session: AdminSession, flags: RemoveFlags, given: readonly number[]): Promise<void> {
   const { client, terminal } = session
   const ids = ascending(unique(given))
+  const { brokers } = await client.metadata([])
+  if (brokers.every(({ nodeId }) => ids.includes(nodeId))) throw new Failure('no running broker would be left')
+  if (flags.keepVoter) return removeBrokers(session, flags, ids)
+
   const quorum = await currentQuorum(client)
   const leavers = await inspectNodes(client, quorum, ids)
-  expectRemovable(quorum, leavers, (await client.metadata([])).brokers)
+  expectRemovable(quorum, leavers)
   const steps = stepsOf(quorum, leavers)
   const advice: string[] = []
-  await runPlan(session, flags, {
+  await drainAndLeave(session, flags, ids, {
     action: `remove ${nodesText(ids)}`,
     done: `The cluster has no ${nodesText(ids)}${steps.length > 0 ? ' any more' : ''}.`,
+    steps,
+    leave: async signal => {
+      await removeVoters(client, quorum, ids, signal)
+      for (const leaver of leavers) {
+        signal?.throwIfAborted()
+        if (leaver.isBroker || leaver.isVoter || leaver.hasTraces) advice.push(...(await unregister(client, leaver)))
+      }
+    },
+  })
+  if (flags.dryRun) return
+  for (const leaver of leavers) advice.push(...(await forgetController(client, leaver)))
+  const voters = idsOf(votersOf(quorum)).filter(id => !ids.includes(id))
+  if (leavers.some(({ isVoter }) => isVoter)) advice.push(...closingLines(voters, true))
+  for (const line of [...advice, ...stopLines(leavers)]) terminal.note(line)
+}
+
+/** Removes the brokers of nodes that go on as controllers. */
+async function removeBrokers(session: AdminSession, flags: RemoveFlags, ids: readonly number[]): Promise<void> {
+  const { client, terminal } = session
+  const registered = (await registeredBrokers(client)).filter(({ brokerId }) => ids.includes(brokerId))
+  const known = ascending(registered.map(({ brokerId }) => brokerId))
+  await drainAndLeave(session, flags, ids, {
+    action: `remove the broker role of ${nodesText(ids)}`,
+    done: `The cluster has no broker on ${nodesText(ids)}. The voters are unchanged.`,
+    steps: known.length > 0 ? [`Unregister the broker of ${nodesText(known)}. Votes and dynamic configs stay.`] : [],
+    leave: async () => {
+      for (const id of known) await unregisterAndWait(client, id)
+    },
+  })
+  const running = ascending(registered.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId))
+  if (flags.dryRun || running.length === 0) return
+  terminal.note(`Restart ${nodesText(running)} with process.roles=controller now, one node at a time.`)
+  terminal.note('A node that becomes a broker again later needs `ottla cluster uncordon`.')
+}
+
+interface Departure extends Pick<Job, 'action' | 'done'> {
+  /** Describes what `leave` does. */
+  readonly steps: readonly string[]
+  /** Takes the drained nodes out of the cluster. */
+  readonly leave: (signal: AbortSignal | undefined) => Promise<void>
+}
+
+function drainAndLeave(session: AdminSession, flags: RemoveFlags, ids: readonly number[], departure: Departure) {
+  const { client } = session
+  const { action, done, steps, leave } = departure
+  return runPlan(session, flags, {
+    action,
+    done,
     planOf: layout => drainPlan(placesIn(layout, ids))(layout),
     stepsOf: async layout => {
       await expectAllVisible(client, layout, placesIn(layout, ids))
@@ -62,20 +121,11 @@ export async function remove(session: AdminSession, flags: MoveFlags, given: rea
       const carried = await (places.length > 0
         ? drain(client, places, options)
         : carryOut(client, drainPlan([]), options))
-      await removeVoters(client, quorum, ids, options.signal)
-      for (const leaver of leavers) {
-        options.signal?.throwIfAborted()
-        if (leaver.isBroker || leaver.isVoter || leaver.hasTraces) advice.push(...(await unregister(client, leaver)))
-      }
+      await leave(options.signal)
       await moveLateReplicas(client, ids, options)
       return carried
     },
   })
-  if (flags.dryRun) return
-  for (const leaver of leavers) advice.push(...(await forgetController(client, leaver)))
-  const voters = idsOf(votersOf(quorum)).filter(id => !ids.includes(id))
-  if (leavers.some(({ isVoter }) => isVoter)) advice.push(...closingLines(voters, true))
-  for (const line of [...advice, ...stopLines(leavers)]) terminal.note(line)
 }
 
 async function inspectNodes(client: Client, quorum: WatchedQuorum, ids: readonly number[]): Promise<LeavingNode[]> {
@@ -103,19 +153,16 @@ function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Locati
   return ids.filter(isThere).map(node => ({ node }))
 }
 
-function expectRemovable(
-  quorum: WatchedQuorum,
-  leavers: readonly LeavingNode[],
-  brokers: readonly { nodeId: number }[],
-) {
+function expectRemovable(quorum: WatchedQuorum, leavers: readonly LeavingNode[]): void {
   const ids = leavers.map(({ id }) => id)
-  if (brokers.every(({ nodeId }) => ids.includes(nodeId))) throw new Failure('no running broker would be left')
   const joining = leavers.find(({ options }) => options?.isController && options.joinsByItself)
   if (joining && (joining.isVoter || !quorum.isStatic)) {
     throw new Failure(`${rejoinText(joining.id)}. Before a stop, run \`ottla cluster drain ${joining.id}\``)
   }
   if (!leavers.some(({ isVoter }) => isVoter)) return
-  expectMajority(votersOf(quorum).filter(({ node }) => !ids.includes(node)))
+  const staying = votersOf(quorum).filter(({ node }) => !ids.includes(node))
+  if (staying.length === 0) throw new Failure(`no voter would be left. ${KEEP_VOTER_HINT}`)
+  expectMajority(staying)
   expectUpgradable(quorum, ids)
 }
 
@@ -128,6 +175,7 @@ function stepsOf(quorum: WatchedQuorum, leavers: readonly LeavingNode[]): string
   return [
     ...(voters.length > 0 ? [...upgradeLines(quorum), ...removals, ...countWarnings(left)] : []),
     ...(known.length > 0 ? [`Unregister ${nodesText(known)}, and delete the dynamic configs.`] : []),
+    ...(leavers.some(({ isBroker, isVoter, isRunning }) => isBroker && isVoter && isRunning) ? [KEEP_VOTER_HINT] : []),
   ]
 }
 
@@ -153,11 +201,15 @@ async function removeVoters(client: Client, quorum: WatchedQuorum, ids: readonly
 async function unregister(client: Client, { id, address, options }: LeavingNode): Promise<string[]> {
   const clearsLast = options?.isController || (await clearThroughOther(client, id, true))
   const isCleared = !clearsLast && (await clearOptions(client, id, address))
+  await unregisterAndWait(client, id)
+  if (isCleared || (clearsLast && (await clearOptions(client, id, address)))) return []
+  return [`If node ${id} had dynamic configs, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
+}
+
+async function unregisterAndWait(client: Client, id: number): Promise<void> {
   await unregisterBroker(client, id)
   const isListed = async () => (await registeredBrokers(client)).some(({ brokerId }) => brokerId === id)
   await poll(client.timeoutMs, POLL_MS, async () => !(await isListed()))
-  if (isCleared || (clearsLast && (await clearOptions(client, id, address)))) return []
-  return [`If node ${id} had dynamic configs, they remain. A new node ${id} may need \`ottla cluster uncordon ${id}\`.`]
 }
 
 /**

@@ -17,6 +17,7 @@ import {
 } from '../../../kafka-client/leader-requests.js'
 import { NodeTransport } from '../../../kafka-client/node-transport.js'
 import { NO_LEADER, ResourceType } from '../../../metadata/image.js'
+import { countBrokers } from '../../../metadata/registration/former-broker.js'
 import type { Millis } from '../../../runtime/ports.js'
 import { SCHEMAS_TOPIC_OPTIONS } from '../../../serde/registry/stored/records.js'
 import { StoreError } from './log.js'
@@ -103,7 +104,7 @@ export class SchemasTopic {
       config.get('registry.topic.replication.factor') ??
       configuredFactor(config, 'offsets.topic.replication.factor') ??
       systemFactor(config, cluster)
-    const brokers = cluster.brokers.size
+    const brokers = countBrokers(cluster)
     if (brokers < replicationFactor) {
       throw new Error(
         `it needs ${replicationFactor} brokers (registry.topic.replication.factor), but the cluster has ${brokers}`,
