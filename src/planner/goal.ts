@@ -12,6 +12,8 @@ export interface Goal {
   readonly topics?: readonly string[] | undefined
   /** Nodes, or single directories of nodes, that must lose all replicas. They may be down. */
   readonly leaving?: readonly Location[] | undefined
+  /** A partition that loses a replica to `leaving` gets a replacement only while it has fewer replicas than this. */
+  readonly factorMax?: number | undefined
   /** New replication factors by topic. */
   readonly factors?: ReadonlyMap<string, number> | undefined
   /** Whether to move replicas out of full directories. */

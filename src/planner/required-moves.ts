@@ -18,7 +18,10 @@ import {
 const ALL_LIMITS: readonly SpaceLimit[] = ['fillBytesMax', 'fullBytes']
 
 /** Drains nodes and directories, and changes replication factors. The largest partitions are placed first. */
-export function* makeRequiredMoves(placement: Placement, { factors }: Goal): Steps<MoveBlocker[]> {
+export function* makeRequiredMoves(
+  placement: Placement,
+  { factors, factorMax = Infinity }: Goal,
+): Steps<MoveBlocker[]> {
   const blockers: MoveBlocker[] = []
   for (let rank = placement.partitions.length - 1; rank >= 0; rank--) {
     if (isPause(rank)) yield
@@ -27,7 +30,7 @@ export function* makeRequiredMoves(placement: Placement, { factors }: Goal): Ste
     const factor = factors?.get(topic) ?? partition.nodes.length
     if (factor === partition.nodes.length && !partition.directories.some(({ isLeaving }) => isLeaving)) continue
     const end = placement.trial()
-    const reason = replaceReplicas(placement, partition, factor)
+    const reason = replaceReplicas(placement, partition, factor, factorMax)
     end(reason === null)
     if (reason !== null) blockers.push({ topic, partition: partition.source.partition, reason })
     yield
@@ -38,11 +41,14 @@ export function* makeRequiredMoves(placement: Placement, { factors }: Goal): Ste
 function replaceReplicas(
   placement: Placement,
   partition: PlannedPartition,
-  factor: number,
+  wanted: number,
+  factorMax: number,
 ): MoveBlocker['reason'] | null {
   const { source, nodes } = partition
   if (partition.isFixed) return source.isMoving ? 'moving' : 'offline'
-  if (factor < nodes.length && factor < minIsrWith(source, factor)) return 'min-isr'
+  if (wanted < nodes.length && wanted < minIsrWith(source, wanted)) return 'min-isr'
+  const staying = partition.directories.filter(({ isLeaving }) => !isLeaving).length
+  const factor = Math.min(wanted, Math.max(factorMax, staying))
   while (nodes.length > factor) placement.remove(partition, leastNeeded(partition))
   let lacksRoom = false
   for (const node of nodes.filter(one => directoryOf(partition, one).isLeaving)) {

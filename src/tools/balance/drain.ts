@@ -24,12 +24,29 @@ import { partitionsText } from './texts.js'
 const PROBE_TOPIC = '0-ottla-probe-of-permissions'
 const CHECKS_MAX = 5
 
-export function drainPlan(places: readonly Location[]): MakePlan {
-  return layout => plan(withDemotedDown(layout), drainGoal(layout, places))
+export interface DrainChoices {
+  /** Whether a partition keeps fewer replicas if too few brokers remain. Brokers that are only down count. */
+  readonly lowerReplicationFactor?: boolean | undefined
 }
 
-export function drainGoal(layout: Layout, places: readonly Location[]): Goal {
-  return { leaving: withFailedSiblings(layout, knownPlaces(layout, places)) }
+export function drainPlan(places: readonly Location[], choices: DrainChoices = {}): MakePlan {
+  return layout => plan(withDemotedDown(layout), drainGoal(layout, places, choices))
+}
+
+export function drainGoal(layout: Layout, places: readonly Location[], choices: DrainChoices = {}): Goal {
+  const leaving = withFailedSiblings(layout, knownPlaces(layout, places))
+  const remaining = layout.nodes.filter(({ id }) => !places.some(({ node }) => node === id))
+  return choices.lowerReplicationFactor ? { leaving, factorMax: remaining.length } : { leaving }
+}
+
+/** Lists the partitions on the `leaving` nodes that have more replicas than brokers would remain. */
+export function findOversized<Partition extends { readonly replicas: readonly number[] }>(
+  partitions: readonly Partition[],
+  brokers: readonly number[],
+  leaving: readonly number[],
+): Partition[] {
+  const remaining = brokers.filter(id => !leaving.includes(id)).length
+  return partitions.filter(({ replicas }) => replicas.length > remaining && replicas.some(id => leaving.includes(id)))
 }
 
 /** Lists the nodes and directories that `drain` would cordon. */
@@ -42,10 +59,11 @@ export async function drain(
   client: Client,
   given: readonly Location[],
   options: CarryOptions = {},
+  choices: DrainChoices = {},
 ): Promise<MoveTotals> {
   const layout = await readLayout(client)
   const leaving = knownPlaces(layout, given)
-  const planOf: MakePlanAsync = current => planInSlices(current, drainGoal(current, leaving), options.signal)
+  const planOf: MakePlanAsync = current => planInSlices(current, drainGoal(current, leaving, choices), options.signal)
   await expectAllVisible(client, layout, leaving)
   const agreed = options.agreed ?? expectNoBlockers(await planOf(layout))
   for (const place of leaving) {

@@ -9,6 +9,7 @@ import type { Address } from '../../runtime/host-addresses.js'
 import { withTimeout } from '../../runtime/node/real-time.js'
 import type { Millis } from '../../runtime/ports.js'
 import { durationText, nodesText } from '../../runtime/text.js'
+import { findOversized } from '../balance/drain.js'
 import type { VisitedBroker } from './advertised.js'
 import type { Visit } from './client.js'
 import type { BrokerLink } from './connect.js'
@@ -95,37 +96,47 @@ function silenceOf({ voters, observers, leaderTime }: ExaminedQuorum, id: number
 }
 
 /** Reports the absent nodes. `isVoter` tells whether a node's absence can explain a lost quorum. */
-export function absenceFindings(absent: readonly AbsentNode[], isVoter: (id: number) => boolean): Finding[] {
+export function absenceFindings(
+  absent: readonly AbsentNode[],
+  overview: ReplicaOverview,
+  isVoter: (id: number) => boolean,
+): Finding[] {
   return [...groupBy(absent, ({ state }) => state)].map(([state, nodes]) => {
     const ids = nodes.map(({ id }) => id)
     const quorum: Subject[] = ids.some(isVoter) ? ['quorum'] : []
     return newWarning('broker-down', {
-      ...explain(state, nodes),
+      ...explain(state, nodes, overview),
       explains: [...ids.flatMap(subjectsOfNode), ...quorum],
       runbook: runbookOf(state === 'starting' || state === 'cut-off' ? 'node-absent' : 'broker-down'),
     })
   })
 }
 
-function explain(state: AbsentNode['state'], nodes: readonly AbsentNode[]) {
+/** Advises `ottla cluster remove`, with a lower replication factor if too few brokers would remain. */
+function adviseRemoval(text: string, ids: readonly number[], overview: ReplicaOverview, ...flags: string[]) {
+  const brokers = unique([...overview.brokers.map(({ nodeId }) => nodeId), ...(overview.addresses?.keys() ?? [])])
+  const lowers = findOversized(overview.partitions, brokers, ids).length > 0
+  return {
+    text: `${text} ${lowers ? 'Topics will have fewer replicas. ' : ''}The command asks first:`,
+    commands: [['ottla cluster remove', ...ids, ...flags, ...(lowers ? ['--lower-replication-factor'] : [])].join(' ')],
+    needs: { drain: ids.map(node => ({ node })), lowerReplicationFactor: lowers },
+  }
+}
+
+function explain(state: AbsentNode['state'], nodes: readonly AbsentNode[], overview: ReplicaOverview) {
   const ids = nodes.map(({ id }) => id)
   const [names, subject] = [nodesText(ids), sentenceStart(nodesText(ids))]
   const isOne = ids.length === 1
   const [runs, does, its] = isOne ? ['runs', 'does', 'its'] : ['run', 'do', 'their']
   if (state === 'starting') {
     const controllers = nodes.filter(({ mayBeControllerOnly }) => mayBeControllerOnly).map(({ id }) => id)
+    const ifChanged = `Only if process.roles of ${nodesText(controllers)} is now just controller, remove the broker.`
     return {
       problem: `${subject} ${runs}, but ${does} not serve clients.`,
       fix:
         `Wait: a node first recovers its logs when it starts. If this lasts, read the log of ${names}, and check ` +
         `that ${its} advertised.listeners include the listener of this client.`,
-      ...(controllers.length > 0 && {
-        alternative: {
-          text: `Only if process.roles of ${nodesText(controllers)} is now just controller, remove the old broker role:`,
-          commands: [`ottla cluster remove ${controllers.join(' ')} --keep-voter`],
-          needs: { drain: controllers.map(node => ({ node })) },
-        },
-      }),
+      ...(controllers.length > 0 && { alternative: adviseRemoval(ifChanged, controllers, overview, '--keep-voter') }),
     }
   }
   if (state === 'cut-off') {
@@ -138,17 +149,12 @@ function explain(state: AbsentNode['state'], nodes: readonly AbsentNode[]) {
   }
   const { silentMs } = nodes[0]!
   const since = !isOne ? 'are down' : silentMs === undefined ? 'is down' : `has been down for ${durationText(silentMs)}`
+  const forGood = `Only to go on without ${names} for good, move ${its} replicas away and give up any vote.`
   return {
     problem: `${subject} ${since}.`,
     fix:
       `Start ${names} with ${its} ${isOne ? 'disk' : 'disks'}. If a process is still there but hangs, kill it first. ` +
       'If it exits again, its log has the cause, such as a full disk.',
-    ...(!nodes.some(({ isListed }) => isListed) && {
-      alternative: {
-        text: `Only to go on without ${names} for good, move ${its} replicas away and give up any vote. The command asks first:`,
-        commands: [`ottla cluster remove ${ids.join(' ')}`],
-        needs: { drain: ids.map(node => ({ node })) },
-      },
-    }),
+    ...(!nodes.some(({ isListed }) => isListed) && { alternative: adviseRemoval(forGood, ids, overview) }),
   }
 }

@@ -25,7 +25,7 @@ export async function findPlannable(client: Client, findings: readonly Finding[]
 async function hasPlan(need: Exclude<Need, string>, layout: ClusterLayout, signal: AbortSignal): Promise<boolean> {
   try {
     if ('drain' in need) {
-      expectNoBlockers(await planInSlices(layout, drainGoal(layout, need.drain), signal))
+      expectNoBlockers(await planInSlices(layout, drainGoal(layout, need.drain, need), signal))
       return true
     }
     const { moves } = await balancing({}, signal).planOf(layout)

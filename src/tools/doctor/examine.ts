@@ -387,7 +387,7 @@ class Examination {
 
     const refused = await this.#examineLogins()
     const unexplained = this.#absent.filter(({ id }) => id !== this.#sick && !refused.includes(id))
-    this.findings.push(...absenceFindings(unexplained, id => mayBeVoter(id, this.#anyOptions())))
+    this.findings.push(...absenceFindings(unexplained, overview, id => mayBeVoter(id, this.#anyOptions())))
     const down = this.#absent.map(({ id }) => id)
     this.findings.push(
       ...partitionFindings({ ...overview, down, partitions, withOfflineDisk: this.#withOfflineDisk }, this.#sick),

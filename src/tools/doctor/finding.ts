@@ -1,4 +1,5 @@
 import type { Location } from '../../planner/goal.js'
+import type { DrainChoices } from '../balance/drain.js'
 import type { Note } from './claims.js'
 
 /** The ids of all findings. Users' scripts rely on them, and docs/operate/doctor.md explains each. */
@@ -112,7 +113,8 @@ export interface Step {
 }
 
 /** What a command needs: an active controller, a plan that empties places, or a balance that moves something. */
-export type Need = 'controller' | { readonly drain: readonly Location[] } | { readonly relieve: Location | null }
+export type Need =
+  'controller' | ({ readonly drain: readonly Location[] } & DrainChoices) | { readonly relieve: Location | null }
 
 interface Observation {
   readonly id: (typeof FINDING_IDS)[number]

@@ -15,6 +15,7 @@ export function addNodeCommands(add: (syntax: string) => Command, run: RunTask):
   withMoveFlags(add('remove'))
     .description('decommission nodes: drain them, remove them as voters, and unregister them')
     .argument('<nodes...>', 'node ids', numbers)
+    .option('--lower-replication-factor', 'keep fewer replicas of each partition if too few brokers remain')
     .option('--keep-voter', 'remove only the brokers; the nodes remain controllers and voters')
     .action(run(lazy(async () => (await import('./remove.js')).remove)))
   withConfirmationFlags(add('add-voter'))

@@ -16,14 +16,14 @@ import { expectMajority, expectUpgradable, makeDynamic, removeVoter } from '../.
 import type { Client } from '../../../kafka-client/client.js'
 import { Failure } from '../../../kafka-client/failure.js'
 import type { Location } from '../../../planner/goal.js'
-import type { Layout } from '../../../planner/layout.js'
+import { type Layout, minIsrWith } from '../../../planner/layout.js'
 import type { Address } from '../../../runtime/host-addresses.js'
-import { nodesText } from '../../../runtime/text.js'
+import { abridged, counted, nodesText } from '../../../runtime/text.js'
 import { type CarryOptions, carryOut } from '../../../tools/balance/carry-out.js'
-import { drain, drainPlan, expectAllVisible } from '../../../tools/balance/drain.js'
+import { type DrainChoices, drain, drainPlan, expectAllVisible, findOversized } from '../../../tools/balance/drain.js'
 import { readLayout } from '../../../tools/balance/read-layout.js'
 import type { MoveFlags } from '../moves/flags.js'
-import { type Job, runPlan } from '../moves/run-plan.js'
+import { runPlan } from '../moves/run-plan.js'
 import type { AdminSession } from '../session.js'
 import { closingLines, countWarnings, idsOf, rejoinText, removalLine, upgradeLines } from './voters.js'
 
@@ -32,7 +32,7 @@ const POLL_MS = 100
 const REGISTER_AGAIN_MS = 1000
 const KEEP_VOTER_HINT = 'To remove only the broker of a node that remains a controller, add --keep-voter.'
 
-interface RemoveFlags extends MoveFlags {
+interface RemoveFlags extends MoveFlags, DrainChoices {
   readonly keepVoter?: boolean
 }
 
@@ -50,68 +50,20 @@ interface LeavingNode {
 
 export async function remove(session: AdminSession, flags: RemoveFlags, given: readonly number[]): Promise<void> {
   const { client, terminal } = session
+  const { keepVoter = false } = flags
   const ids = ascending(unique(given))
-  const { brokers } = await client.metadata([])
-  if (brokers.every(({ nodeId }) => ids.includes(nodeId))) throw new Failure('no running broker would be left')
-  if (flags.keepVoter) return removeBrokers(session, flags, ids)
-
   const quorum = await currentQuorum(client)
-  const leavers = await inspectNodes(client, quorum, ids)
-  expectRemovable(quorum, leavers)
-  const steps = stepsOf(quorum, leavers)
+  const inspected = await inspectNodes(client, quorum, ids)
+  const leavers = keepVoter ? inspected.map(asBrokerOnly) : inspected
+  expectRemovable(quorum, leavers, (await client.metadata([])).brokers)
+  const steps = stepsOf(quorum, leavers, keepVoter)
   const advice: string[] = []
-  await drainAndLeave(session, flags, ids, {
-    action: `remove ${nodesText(ids)}`,
-    done: `The cluster has no ${nodesText(ids)}${steps.length > 0 ? ' any more' : ''}.`,
-    steps,
-    leave: async signal => {
-      await removeVoters(client, quorum, ids, signal)
-      for (const leaver of leavers) {
-        signal?.throwIfAborted()
-        if (leaver.isBroker || leaver.isVoter || leaver.hasTraces) advice.push(...(await unregister(client, leaver)))
-      }
-    },
-  })
-  if (flags.dryRun) return
-  for (const leaver of leavers) advice.push(...(await forgetController(client, leaver)))
-  const voters = idsOf(votersOf(quorum)).filter(id => !ids.includes(id))
-  if (leavers.some(({ isVoter }) => isVoter)) advice.push(...closingLines(voters, true))
-  for (const line of [...advice, ...stopLines(leavers)]) terminal.note(line)
-}
-
-/** Removes the brokers of nodes that go on as controllers. */
-async function removeBrokers(session: AdminSession, flags: RemoveFlags, ids: readonly number[]): Promise<void> {
-  const { client, terminal } = session
-  const registered = (await registeredBrokers(client)).filter(({ brokerId }) => ids.includes(brokerId))
-  const known = ascending(registered.map(({ brokerId }) => brokerId))
-  await drainAndLeave(session, flags, ids, {
-    action: `remove the broker role of ${nodesText(ids)}`,
-    done: `The cluster has no broker on ${nodesText(ids)}. The voters are unchanged.`,
-    steps: known.length > 0 ? [`Unregister the broker of ${nodesText(known)}. Votes and dynamic configs stay.`] : [],
-    leave: async () => {
-      for (const id of known) await unregisterAndWait(client, id)
-    },
-  })
-  const running = ascending(registered.filter(({ isFenced }) => !isFenced).map(({ brokerId }) => brokerId))
-  if (flags.dryRun || running.length === 0) return
-  terminal.note(`Restart ${nodesText(running)} with process.roles=controller now, one node at a time.`)
-  terminal.note('A node that becomes a broker again later needs `ottla cluster uncordon`.')
-}
-
-interface Departure extends Pick<Job, 'action' | 'done'> {
-  /** Describes what `leave` does. */
-  readonly steps: readonly string[]
-  /** Takes the drained nodes out of the cluster. */
-  readonly leave: (signal: AbortSignal | undefined) => Promise<void>
-}
-
-function drainAndLeave(session: AdminSession, flags: RemoveFlags, ids: readonly number[], departure: Departure) {
-  const { client } = session
-  const { action, done, steps, leave } = departure
-  return runPlan(session, flags, {
-    action,
-    done,
-    planOf: layout => drainPlan(placesIn(layout, ids))(layout),
+  const subject = `${keepVoter ? 'broker on ' : ''}${nodesText(ids)}`
+  await runPlan(session, flags, {
+    action: `remove ${keepVoter ? 'the ' : ''}${subject}`,
+    done: `The cluster has no ${subject}${steps.length > 0 ? ' any more' : ''}.`,
+    planOf: layout => drainPlan(placesIn(layout, ids), flags)(layout),
+    review: layout => reviewFactors(layout, ids, flags),
     stepsOf: async layout => {
       await expectAllVisible(client, layout, placesIn(layout, ids))
       return steps
@@ -119,13 +71,55 @@ function drainAndLeave(session: AdminSession, flags: RemoveFlags, ids: readonly 
     carry: async options => {
       const places = placesIn(await readLayout(client), ids)
       const carried = await (places.length > 0
-        ? drain(client, places, options)
+        ? drain(client, places, options, flags)
         : carryOut(client, drainPlan([]), options))
-      await leave(options.signal)
-      await moveLateReplicas(client, ids, options)
+      if (!keepVoter) await removeVoters(client, quorum, ids, options.signal)
+      for (const leaver of leavers.filter(isKnown)) {
+        options.signal?.throwIfAborted()
+        if (keepVoter) await unregisterAndWait(client, leaver.id)
+        else advice.push(...(await unregister(client, leaver)))
+      }
+      await moveLateReplicas(client, ids, options, flags)
       return carried
     },
   })
+  if (flags.dryRun) return
+  if (!keepVoter) for (const leaver of leavers) advice.push(...(await forgetController(client, leaver)))
+  const voters = idsOf(votersOf(quorum)).filter(id => !ids.includes(id))
+  if (leavers.some(({ isVoter }) => isVoter)) advice.push(...closingLines(voters, true))
+  for (const line of [...advice, ...stopLines(leavers, keepVoter)]) terminal.note(line)
+}
+
+/** Leaves out the controller of a node, which --keep-voter does not touch. */
+function asBrokerOnly(node: LeavingNode): LeavingNode {
+  return { ...node, isVoter: false, isRunning: node.address !== undefined, hasTraces: false, options: null }
+}
+
+function isKnown({ isBroker, isVoter, hasTraces }: LeavingNode): boolean {
+  return isBroker || isVoter || hasTraces
+}
+
+/** Warns of the topics that will have fewer replicas. Throws if the user has not allowed that. */
+function reviewFactors({ nodes, partitions }: Layout, ids: readonly number[], choices: DrainChoices): string[] {
+  const brokers = nodes.map(({ id }) => id)
+  const oversized = findOversized(partitions, brokers, ids)
+  if (oversized.length === 0) return []
+  const factor = brokers.filter(id => !ids.includes(id)).length
+  const topicsOf = (some: typeof oversized) => abridged(unique(some.map(({ topic }) => topic)))
+  if (!choices.lowerReplicationFactor) {
+    throw new Failure(
+      `nothing was changed. ${counted(factor, 'broker')} would remain, too few for the replicas of ` +
+        `${topicsOf(oversized)}. Add a broker first, or keep fewer replicas with --lower-replication-factor.`,
+    )
+  }
+
+  const lowered = `Warning: the replication factor of ${topicsOf(oversized)} falls to ${factor}.`
+  const strict = oversized.filter(one => minIsrWith(one, factor) > factor)
+  if (strict.length === 0) return [lowered]
+  return [
+    lowered,
+    `Warning: writes will then need fewer replicas than min.insync.replicas of ${topicsOf(strict)} says.`,
+  ]
 }
 
 async function inspectNodes(client: Client, quorum: WatchedQuorum, ids: readonly number[]): Promise<LeavingNode[]> {
@@ -135,9 +129,9 @@ async function inspectNodes(client: Client, quorum: WatchedQuorum, ids: readonly
     const broker = registered.find(({ brokerId }) => brokerId === id)
     const members = quorum.members.filter(({ node }) => node === id)
     const [isVoter, isRunning] = [members.some(one => one.isVoter), members.some(one => one.isRunning)]
-    const isKnown = broker !== undefined || isVoter
+    const isMember = broker !== undefined || isVoter
     const hasTraces =
-      !isKnown &&
+      !isMember &&
       ((await clearThroughOther(client, id, true)) || (await registeredControllers(client, quorum))?.has(id) === true)
     const options = isRunning ? await readVoterOptions(client, quorum, id) : null
     const address = isRunning && !broker?.isFenced ? broker : undefined
@@ -153,28 +147,34 @@ function placesIn({ nodes, partitions }: Layout, ids: readonly number[]): Locati
   return ids.filter(isThere).map(node => ({ node }))
 }
 
-function expectRemovable(quorum: WatchedQuorum, leavers: readonly LeavingNode[]): void {
+function expectRemovable(
+  quorum: WatchedQuorum,
+  leavers: readonly LeavingNode[],
+  brokers: readonly { nodeId: number }[],
+) {
   const ids = leavers.map(({ id }) => id)
+  if (brokers.every(({ nodeId }) => ids.includes(nodeId))) throw new Failure('no running broker would be left')
   const joining = leavers.find(({ options }) => options?.isController && options.joinsByItself)
   if (joining && (joining.isVoter || !quorum.isStatic)) {
     throw new Failure(`${rejoinText(joining.id)}. Before a stop, run \`ottla cluster drain ${joining.id}\``)
   }
   if (!leavers.some(({ isVoter }) => isVoter)) return
   const staying = votersOf(quorum).filter(({ node }) => !ids.includes(node))
-  if (staying.length === 0) throw new Failure(`no voter would be left. ${KEEP_VOTER_HINT}`)
+  if (staying.length === 0) throw new Failure(`the quorum needs a voter; add another one first. ${KEEP_VOTER_HINT}`)
   expectMajority(staying)
   expectUpgradable(quorum, ids)
 }
 
-function stepsOf(quorum: WatchedQuorum, leavers: readonly LeavingNode[]): string[] {
+function stepsOf(quorum: WatchedQuorum, leavers: readonly LeavingNode[], keepVoter: boolean): string[] {
   const idsWith = (isWanted: (leaver: LeavingNode) => boolean) => leavers.filter(isWanted).map(({ id }) => id)
   const voters = idsWith(({ isVoter }) => isVoter)
-  const known = idsWith(({ isBroker, isVoter, hasTraces }) => isBroker || isVoter || hasTraces)
+  const known = idsWith(isKnown)
+  const rest = keepVoter ? 'keep the votes and the dynamic configs' : 'delete the dynamic configs'
   const left = idsOf(votersOf(quorum)).filter(id => !voters.includes(id))
   const removals = voters.map(id => removalLine(quorum, id))
   return [
     ...(voters.length > 0 ? [...upgradeLines(quorum), ...removals, ...countWarnings(left)] : []),
-    ...(known.length > 0 ? [`Unregister ${nodesText(known)}, and delete the dynamic configs.`] : []),
+    ...(known.length > 0 ? [`Unregister ${nodesText(known)}, and ${rest}.`] : []),
     ...(leavers.some(({ isBroker, isVoter, isRunning }) => isBroker && isVoter && isRunning) ? [KEEP_VOTER_HINT] : []),
   ]
 }
@@ -216,15 +216,26 @@ async function unregisterAndWait(client: Client, id: number): Promise<void> {
  * Moves off any replicas that were placed on the removed nodes by topics created during the drain. That can happen if
  * the nodes were not cordoned.
  */
-async function moveLateReplicas(client: Client, ids: readonly number[], options: CarryOptions): Promise<void> {
+async function moveLateReplicas(
+  client: Client,
+  ids: readonly number[],
+  options: CarryOptions,
+  choices: DrainChoices,
+): Promise<void> {
   const layout = await readLayout(client)
   const holders = ids.filter(id => layout.partitions.some(({ replicas }) => replicas.includes(id)))
   if (holders.length === 0) return
-  const planOf = drainPlan(holders.map(node => ({ node })))
+  const planOf = drainPlan(
+    holders.map(node => ({ node })),
+    choices,
+  )
   if (planOf(layout).blockers.some(({ reason }) => reason !== 'moving')) {
     throw new Failure(`a new topic has replicas on ${nodesText(holders)}. Restart that, and run this command again`)
   }
-  await carryOut(client, current => drainPlan(placesIn(current, holders))(current), { ...options, agreed: undefined })
+  await carryOut(client, current => drainPlan(placesIn(current, holders), choices)(current), {
+    ...options,
+    agreed: undefined,
+  })
 }
 
 /**
@@ -242,8 +253,9 @@ async function forgetController(client: Client, { id, isRunning, isVoter, hasTra
   return isBack ? [`Node ${id} registers as a controller as long as it runs. After its stop, ${again}.`] : []
 }
 
-function stopLines(leavers: readonly LeavingNode[]): string[] {
+function stopLines(leavers: readonly LeavingNode[], keepVoter: boolean): string[] {
   const running = leavers.filter(({ isRunning }) => isRunning).map(({ id }) => id)
   if (running.length === 0) return []
+  if (keepVoter) return [`Restart ${nodesText(running)} with process.roles=controller now, one node at a time.`]
   return [`Stop ${nodesText(running)} now, for good: a node that starts again joins the cluster again.`]
 }

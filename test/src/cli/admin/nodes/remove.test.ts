@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
-import { test } from 'node:test'
+import { type TestContext, test } from 'node:test'
 import { ErrorCode } from '#protocol/errors.js'
 import { UnregisterBroker } from '#protocol/messages/unregister-broker.js'
 import { UnregisterController } from '#protocol/messages/unregister-controller.js'
 import { askAddress } from '../../../../support/cluster-client.js'
 import { startClusterFor } from '../../../../support/system/started-nodes.js'
+import { eventually } from '../../../../support/wait.js'
+import { createTopic, diagnose } from '../../doctor/setups.js'
 import { commandsFor, numbered } from '../run.js'
 
 const idsIn = ({ brokers }: { brokers: { broker: number }[] }) => brokers.map(({ broker }) => broker)
@@ -56,4 +58,76 @@ test('remove replaces the replicas of a lost node, and finishes an interrupted r
   assert.deepEqual(idsIn(await json('cluster describe')), [1, 4])
   await Promise.all([lost.start(), third.start()])
   for (const id of [2, 3]) assert.doesNotMatch(await ok(`configs list --broker ${id}`), /cordoned|backoff|throttled/)
+})
+
+/** Starts a node that is the only voter, and two more brokers. */
+async function startThreeBrokers(context: TestContext) {
+  const kafka = await startClusterFor(context, { brokers: 1 })
+  const [second, third] = [await kafka.addNode(), await kafka.addNode()]
+  return { second, third, address: kafka.brokers[0]!, ...commandsFor(kafka.nodes[0]!) }
+}
+
+test('two of three brokers leave for good, with the command that the doctor names', async context => {
+  const { second, third, address, ok, run, fails, json } = await startThreeBrokers(context)
+  await ok('topics create old -p 3 -r 3')
+  await createTopic(address, 'strict', [2, 3, 1], 2)
+  await ok('produce old', { input: numbered(9) })
+  await second.stop()
+  await third.stop()
+  await ok('topics create new -r 3')
+
+  await fails('cluster remove 2 3 --yes', 1, /nothing was changed.*--lower-replication-factor/s)
+  const command = 'cluster remove 2 3 --lower-replication-factor'
+  await eventually(async () => {
+    const { findings } = await diagnose(address)
+    assert.deepEqual(findings.find(({ id }) => id === 'broker-down')?.commands, [`ottla ${command}`])
+  })
+  const { status, stderr } = await run(`${command} --yes`)
+  assert.equal(status, 0, stderr)
+  assert.match(stderr, /replication factor of new, old, strict falls to 1/)
+  assert.match(stderr, /min.insync.replicas of strict/)
+
+  assert.deepEqual(idsIn(await json('cluster describe')), [1])
+  assert.equal((await ok('consume old')).length, numbered(9).length)
+  for (const topic of ['old', 'new', 'strict']) await ok(`produce ${topic}`, { input: numbered(1) })
+})
+
+test('a lower replication factor never gives up the last copy of a record', async context => {
+  const { second, third, address, ok, fails, json } = await startThreeBrokers(context)
+  await createTopic(address, 'theirs', [2, 3])
+  await ok('produce theirs', { input: numbered(5) })
+  await second.stop()
+  await third.stop()
+  await fails('cluster remove 2 3 --lower-replication-factor --yes', 1, /nothing was changed. theirs-0.*no leader/)
+
+  await third.start()
+  await eventually(() => ok('cluster remove 2 3 --lower-replication-factor --yes'))
+  assert.deepEqual((await json('topics describe theirs'))[0].partitions[0].replicas, [1])
+  assert.equal(await ok('consume theirs'), numbered(5))
+})
+
+test('a broker that is down but stays keeps its replicas when the replication factor falls', async context => {
+  const { second, third, address, ok, json } = await startThreeBrokers(context)
+  await createTopic(address, 'orders', [1, 2, 3])
+  await second.stop()
+  await third.stop()
+  const { moves } = await json('cluster remove 3 --lower-replication-factor --dry-run')
+  assert.deepEqual(moves[0].to, [1, 2])
+  await second.start()
+  await ok('cluster remove 3 --lower-replication-factor --yes')
+})
+
+test('a running node gives up its broker, and stays the voter', async context => {
+  const { second, address, ok, fails } = await startThreeBrokers(context)
+  await createTopic(address, 'orders', [1, 2])
+  await ok('produce orders', { input: numbered(5) })
+  await fails('cluster remove 1 --yes', 1, /needs a voter.*--keep-voter/)
+
+  const other = commandsFor(second)
+  const { status, stderr } = await other.run('cluster remove 1 --keep-voter --yes')
+  assert.equal(status, 0, stderr)
+  assert.match(stderr, /Restart node 1 with process.roles=controller/)
+  assert.deepEqual(idsIn(await other.json('cluster describe')), [2, 3])
+  await other.ok('topics create later')
+  assert.equal(await other.ok('consume orders'), numbered(5))
 })
