@@ -396,7 +396,8 @@ groups:
           summary: >-
             {{ $labels.job }} has a schedule for backups, but has completed none for {{ $value | humanizeDuration }}.
           description: >-
-            Run `kubectl describe` and `kubectl logs` for the pods with the label app.kubernetes.io/component=backup.
+            With systemd, run `journalctl -u ottla-backup` on the machine with the timer. In Kubernetes, run
+            `kubectl describe` and `kubectl logs` for the pods with the label app.kubernetes.io/component=backup.
             If a large first backup is still copying, wait for it. A backup without any topic does not count.
 
       # By default, the cluster forgets the reports of a mirror after 7 days, so the rule starts from its topics.

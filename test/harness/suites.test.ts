@@ -23,14 +23,14 @@ test('each suite is in the manual, and the nightly workflow runs its part', () =
   for (const { script = 'compat' } of SUITES) assert(script in scripts, `there is no script ${script}`)
 
   const lists = Object.keys(PARTS).map(part => {
-    const items = SUITES.filter(suite => suite.part === part).map(({ name, question, script, gate, short }) => {
+    const items = SUITES.filter(suite => suite.part === part).map(({ name, script, gate, short }) => {
       const mark = gate ? '**' : short ? '' : '*'
       const title = `${mark}\`${name}\`${mark}`
       const typed = script === 'compat' ? `.ci/run --long ${name}` : script && commandOf(script, '')
       const command = typed === undefined ? '' : ` (\`${typed}\`)`
-      return `  - ${title}${command}: ${question}`
+      return title + command
     })
-    return [`- Part \`${part}\``, ...items].join('\n')
+    return `- Part \`${part}\`: ${items.join(', ')}`
   })
   expectBetween('docs/internals/development.md', 'suites', lists.join('\n'))
 

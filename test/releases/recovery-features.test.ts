@@ -1,6 +1,7 @@
 /** A released version stores these names in the registrations of brokers, and this file in its log directories. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { formerBrokerFeature } from '#src/metadata/registration/former-broker.js'
 import { reportingFeature, sharePageCache, wasKilled } from '#src/metadata/registration/recovery-features.js'
 import { findRebootEpoch, findSyncClaim } from '#src/metadata/registration/sync-features.js'
 import { earlierDirectoriesOf } from '#src/metadata/registration/wipe-features.js'
@@ -38,4 +39,9 @@ test('a stored sync-claim file is read, unless it is cut or a byte has changed',
     const changed = Buffer.from(SAMPLE).fill(SAMPLE[at]! ^ 1, at, at + 1)
     assert.deepEqual([parseSyncClaim(changed), parseSyncClaim(SAMPLE.subarray(0, at))], [null, null])
   }
+})
+
+test('a stored controller registration keeps naming its former broker', () => {
+  const broker = { epoch: 4711 } as Parameters<typeof formerBrokerFeature>[0]
+  assert.deepEqual([formerBrokerFeature(broker)], registered('ottla.former.broker:4711').features)
 })

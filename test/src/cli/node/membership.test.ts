@@ -137,6 +137,18 @@ test('brokers beside a running controller', async context => {
     assert.ok(!existsSync(join(dataOf(4), 'meta.properties.provisional')))
   })
 
+  await context.test(
+    'format asks a node with peers for the cluster id, and --new-cluster-id gives way to theirs',
+    async () => {
+      const withoutId = run('format', 9)
+      assert.equal(await withoutId.ended, 1)
+      assert.match(withoutId.output(), /all nodes of a cluster need the same id, so add --cluster-id/)
+      assert.equal(existsSync(dataOf(9)), false)
+      await run('start', 9, ['--new-cluster-id', OTHER_ID]).printed(READY)
+      assert.equal(storedId(9), OWN_ID)
+    },
+  )
+
   await context.test('a node whose stored id differs exits, and keeps its files', async () => {
     assert.equal(await run('format', 5, ['--cluster-id', OTHER_ID]).ended, 0)
     const stranger = run('start', 5)
@@ -186,4 +198,11 @@ test('a formatted voter gives way only to a majority, and a new one also to half
 test('a node takes no id from controllers that disagree', () => {
   const idOf = (...ids: (string | null)[]) => prevailingId(ids.map(clusterId => ({ address: '', clusterId })))
   assert.deepEqual([idOf('a', 'b'), idOf('a', 'b', 'b'), idOf(null, null, 'a'), idOf(null)], [null, 'b', 'a', null])
+})
+
+test('three voters are not formatted with three random ids', async context => {
+  const { run } = await clusterOf(context, 3)
+  const scram = ['--add-scram', 'SCRAM-SHA-512=[name=admin,password=secret]']
+  assert.deepEqual(await Promise.all([1, 2, 3].map(id => run('format', id, scram).ended)), [1, 1, 1])
+  assert.equal(await (await clusterOf(context, 1)).run('format', 1, scram).ended, 0)
 })
