@@ -120,7 +120,8 @@ groups:
     'prometheus/token': site.passwords.metrics,
     'backup/identity': `backups of cluster ${site.clusterId}\n`,
     'backup/backup.properties': login('backup', []),
-    'backup/ottla-backup.env': `# A folder below /var/lib/ottla-backup, or s3://BUCKET/PREFIX. Variables for AWS go here too.
+    'backup/ottla-backup.env': `# A folder below /var/lib/ottla-backup, or s3://BUCKET/PREFIX.
+# Variables for AWS go here too.
 DESTINATION=/var/lib/ottla-backup/nightly
 FLAGS=--keep 30d
 `,
@@ -135,6 +136,7 @@ FLAGS=--keep 30d
 
 function clientFiles(servers: readonly string[], ca: string | null): Files {
   const comment = 'Replace USER and PASSWORD. The path of ca.pem is relative to the working directory.'
+  const importOfFiles = ca === null ? '' : "import { readFileSync } from 'node:fs'\n"
   const common = {
     'bootstrap.servers': servers.join(),
     'security.protocol': 'SASL_SSL',
@@ -152,7 +154,7 @@ function clientFiles(servers: readonly string[], ca: string | null): Files {
       'sasl.username': 'USER',
       'sasl.password': 'PASSWORD',
     }),
-    'clients/kafkajs.mjs': `${ca === null ? '' : "import { readFileSync } from 'node:fs'\n"}import { Kafka } from 'kafkajs'
+    'clients/kafkajs.mjs': `${importOfFiles}import { Kafka } from 'kafkajs'
 
 export const kafka = new Kafka({
   brokers: ${JSON.stringify(servers)},

@@ -5,7 +5,7 @@ import { Failure, usage } from '../../kafka-client/failure.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { abridged } from '../../runtime/text.js'
 
-export const SECRETS = ['admin', 'backup', 'node', 'metrics'] as const
+const SECRETS = ['admin', 'backup', 'node', 'metrics'] as const
 
 export interface Site {
   readonly version: 1

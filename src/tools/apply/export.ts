@@ -40,13 +40,14 @@ export async function exportCluster(
     gaps.push(...(await findHiddenTopics(client, { topics: [], exclude: [] }, false)).map(({ text }) => text))
   const defaultFactor = Number((await readBrokerValues(client)).get('default.replication.factor'))
 
-  const configOf = (scope: ConfigScope, subject: string, { own }: Configs) =>
-    sorted(own, (value, name) => {
+  const configOf = (scope: ConfigScope, subject: string, { own }: Configs) => {
+    return sorted(own, (value, name) => {
       if (isManaged(scope, name, value)) return readable(name, value!)
       if (value !== null && !isBookkeeping(scope, name, value))
         gaps.push(`A file cannot have the config ${name} of ${subject}.`)
       return undefined
     })
+  }
   const content = {
     config: configOf('cluster', 'the cluster', state.cluster),
     topics: sorted(state.topics, (topic, name) => {

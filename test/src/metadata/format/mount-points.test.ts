@@ -24,8 +24,8 @@ test('start and format write nothing while a disk of a new node is missing', t =
   mkdirSync(join(folder, 'two'))
   const options = [`log.dirs=${folder}/one,${folder}/two/data`, `log.dir.mount.points=${folder}/two`]
   const flags = options.flatMap(option => ['--override', option])
-  for (const command of ['format', 'start']) {
-    const args = ['dist/bundle/main.cjs', command, 'config/broker-1.properties', ...flags]
+  for (const command of [['format', '--cluster-id', 'MkU3OEVBNTcwNTJENDM2Qg'], ['start']]) {
+    const args = ['dist/bundle/main.cjs', ...command, 'config/broker-1.properties', ...flags]
     const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 })
     assert.match(stderr, /no working disk is mounted at .*two\. /)
     assert.equal(status, 1)
