@@ -106,6 +106,7 @@ test('pages for users name no test suites and no commits', () => {
 })
 
 const MANUAL_WORDS_MAX = 82_000
+const DOCS_WORDS_MAX = 88_000
 const CHANGELOG_WORDS_MAX = 6000
 
 const countWords = (paths: string[]) => paths.flatMap(path => textOf(path).match(/\S+/g) ?? []).length
@@ -114,6 +115,11 @@ test('the README and the manual have at most 82,000 words', () => {
   const manual = pages.filter(path => path === 'README.md' || /^docs\/(?!internals\/)/.test(path))
   const words = countWords(manual)
   assert.ok(words <= MANUAL_WORDS_MAX, `They have ${words}. Cut what another page, --help or a message already says.`)
+})
+
+test('docs/ with the internals has at most 88,000 words', () => {
+  const words = countWords(pages.filter(path => path.startsWith('docs/')))
+  assert.ok(words <= DOCS_WORDS_MAX, `It has ${words}. Cut what another page, a comment or a test already says.`)
 })
 
 test('the changelog has at most 6,000 words', () => {

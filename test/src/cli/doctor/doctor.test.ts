@@ -57,9 +57,9 @@ test('the second example logs in with a file from Windows, and prints JSON', asy
 })
 
 test('the page explains every finding', () => {
-  const table = page.split('## Findings')[1]!
+  const list = page.split('## Findings')[1]!
   assert.deepEqual(
-    [...table.matchAll(/^\| `([\w-]+)` \|/gm)].map(match => match[1]),
+    [...list.matchAll(/^- `([\w-]+)`: /gm)].map(match => match[1]),
     FINDING_IDS,
   )
 })
