@@ -58,6 +58,15 @@ export function listFromLeader(
   return list(transport, partitions, timestamp, isCommitted, CONSUMER)
 }
 
+/** Asks a leader for offsets in its whole log, also above the high watermark. */
+export function listWithUnreplicated(
+  transport: LeaderTransport,
+  partitions: readonly PartitionWithLeader[],
+  timestamp: number,
+): Promise<ListedOffset[]> {
+  return list(transport, partitions, timestamp, false, DEBUGGING_CONSUMER)
+}
+
 /** Asks a node for the offsets of its own replicas, whether they are leaders or followers. */
 export function listFromReplica(
   transport: LeaderTransport,
@@ -66,7 +75,7 @@ export function listFromReplica(
   timestamp: number,
 ): Promise<ListedOffset[]> {
   const hosted = partitions.map(({ topic, partition }) => ({ topic, partition, leader: node }))
-  return list(transport, hosted, timestamp, false, DEBUGGING_CONSUMER)
+  return listWithUnreplicated(transport, hosted, timestamp)
 }
 
 async function list(

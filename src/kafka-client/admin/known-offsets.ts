@@ -2,6 +2,7 @@ import { unique } from '../../base/lists.js'
 import { poll } from '../../base/retry.js'
 import { abridged } from '../../runtime/text.js'
 import type { Client } from '../client.js'
+import { listFromLeader } from '../leader-requests.js'
 import type { Offsets } from '../offsets.js'
 import { findTopics, nameOf, type TopicPartition } from '../partitions.js'
 import { Survey } from './survey.js'
@@ -21,6 +22,7 @@ export async function listKnownOffsets(
   partitions: readonly TopicPartition[],
   timestamps: readonly number[],
   warn: (line: string) => void,
+  list = listFromLeader,
 ): Promise<Offsets[]> {
   const found = timestamps.map(() => new Map<string, number>())
   let missing = partitions
@@ -30,7 +32,7 @@ export async function listKnownOffsets(
     const led = topics.flatMap(topic => topic.partitions).filter(one => one.leader !== null && names.has(nameOf(one)))
     const survey = new Survey(client, client.timeoutMs * SILENCE_SHARE)
     for (const [at, timestamp] of timestamps.entries()) {
-      for (const [name, offset] of await survey.offsets(led, timestamp)) found[at]!.set(name, offset)
+      for (const [name, offset] of await survey.offsets(led, timestamp, list)) found[at]!.set(name, offset)
     }
     missing = led.filter(one => !survey.halfRestored.has(one.topic) && found.some(offsets => !offsets.has(nameOf(one))))
     return missing.length === 0

@@ -97,14 +97,14 @@ export class Survey {
   }
 
   /** Lists the offsets of distinct partitions. Partitions whose leader fails to answer are left out. */
-  async offsets(partitions: readonly PartitionInfo[], timestamp: number): Promise<Offsets> {
+  async offsets(partitions: readonly PartitionInfo[], timestamp: number, list = listFromLeader): Promise<Offsets> {
     const offsets = new Map<string, number>()
     const refused: Refused[] = []
     const askLeader = async (led: readonly PartitionInfo[]) => {
       const { leader } = led[0]!
       if (leader === null) return this.addGap('Some partitions have no leader.')
       for (const batch of batches(led, PARTITIONS_PER_REQUEST)) {
-        const results = await this.#visit(leader, 'ListOffsets', () => listFromLeader(this.client, batch, timestamp))
+        const results = await this.#visit(leader, 'ListOffsets', () => list(this.client, batch, timestamp))
         for (const [at, { errorCode, offset }] of results?.entries() ?? []) {
           if (errorCode === ErrorCode.NONE) offsets.set(nameOf(batch[at]!), offset)
           else refused.push({ ...batch[at]!, errorCode })

@@ -6,12 +6,13 @@ import { CreateTopics } from '#protocol/messages/create-topics.js'
 import { DeleteTopics } from '#protocol/messages/delete-topics.js'
 import { REMOTE_METADATA_TOPIC, REMOTE_METADATA_WARNING } from '../../config/tiering/tiering-settings.js'
 import type { Client } from '../client.js'
-import { Failure, hasCode } from '../failure.js'
+import { Failure, fallback, hasCode } from '../failure.js'
 import { LATEST, listOffsets } from '../offsets.js'
 import { findTopics, type PartitionInfo, type Topic } from '../partitions.js'
 import { type ConfigEntry, withOptionHint } from './configs.js'
 import { readCopyStates } from './copy-states.js'
 import { mirrorOfTopic, mirrorTopicOf } from './mirror-marks.js'
+import { moving } from './reassignments.js'
 
 /** The usual topic of a schema registry, whether it is Ottla's, Confluent's or Karapace. */
 export const SCHEMAS_TOPIC = '_schemas'
@@ -39,8 +40,21 @@ export async function createTopic(client: Client, name: string, options: TopicOp
   }
 }
 
+/** New partitions get as many replicas as the first one has, and during a move that has both its old and new ones. */
+export async function expectSettled(client: Client, names: readonly string[]): Promise<void> {
+  const moves = await moving(client).catch(fallback([], ErrorCode.CLUSTER_AUTHORIZATION_FAILED))
+  const move = moves.find(
+    ({ topic, partition, removing }) => partition === 0 && removing.length > 0 && names.includes(topic),
+  )
+  if (move === undefined) return
+  throw new Failure(
+    `topic '${move.topic}' is being reassigned, so new partitions would get too many replicas; wait until that is done`,
+  )
+}
+
 /** Adds partitions until the topic has `count` in total. */
 export async function createPartitions(client: Client, name: string, count: number): Promise<void> {
+  await expectSettled(client, [name])
   const request = {
     topics: [{ name, count, assignments: null }],
     timeoutMs: client.brokerTimeoutMs,

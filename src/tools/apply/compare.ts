@@ -2,6 +2,7 @@
 import { sortedBy } from '../../base/lists.js'
 import { Place } from '../../base/place.js'
 import type { ConfigMap } from '../../config/layers.js'
+import { MIN_ISR } from '../../config/replica-defaults.js'
 import { type Acl, aclKey, inWords } from '../../kafka-client/admin/acls.js'
 import { type QuotaOwner, quotaEntity } from '../../kafka-client/admin/quotas.js'
 import { AclResourceType, PermissionType } from '../../metadata/acl/acl-codes.js'
@@ -41,7 +42,8 @@ export function compare(wanted: Definition, state: ClusterState, resets = (_user
   const plan: Plan = { steps: [], problems: [], notes: [] }
   const owns = new Ownership(wanted.owns)
   const { config, place } = wanted.cluster
-  const fields = compareConfigs('cluster', config, state.cluster, name => owns.has('config', name))
+  // A cluster with eligible leader replicas refuses to remove its min.insync.replicas.
+  const fields = compareConfigs('cluster', config, state.cluster, name => name !== MIN_ISR && owns.has('config', name))
   addConfigs(plan, 'cluster', '', fields, place)
   compareTopics(plan, wanted, state, owns)
   compareGroups(plan, wanted, state, owns)

@@ -6,8 +6,9 @@ import { listKnownOffsets } from '../../kafka-client/admin/known-offsets.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
 import { KEYS_MOVE, SCHEMAS_TOPIC } from '../../kafka-client/admin/topics.js'
 import type { Client } from '../../kafka-client/client.js'
+import { listWithUnreplicated } from '../../kafka-client/leader-requests.js'
 import { EARLIEST, LATEST, type Offsets } from '../../kafka-client/offsets.js'
-import { findTopics, nameOf, type Topic } from '../../kafka-client/partitions.js'
+import { findTopics, nameOf, type Topic, type TopicPartition } from '../../kafka-client/partitions.js'
 import { wallTime } from '../../runtime/node/real-time.js'
 import { abridged, counted, durationText, sizeText } from '../../runtime/text.js'
 import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
@@ -22,6 +23,8 @@ export interface Warning {
   readonly losingTopic?: string | undefined
 }
 
+const AGES = ['ms', 'replacedMs', 'tombstoneMs'] as const
+
 export async function findLosses(client: Client, steps: readonly Step[]): Promise<Warning[]> {
   const ruleSteps = stepsOf(steps, 'setConfigs').filter(changesLimits)
   const ofCluster = ruleSteps.find(({ resource }) => resource === 'cluster')
@@ -30,7 +33,7 @@ export async function findLosses(client: Client, steps: readonly Step[]): Promis
   const topics = await findTopics(client, ofCluster ? null : [...ruleSteps, ...others].map(({ name }) => name))
   const byName = new Map(topics.map(topic => [topic.name, topic]))
   const partitions = topics.flatMap(topic => topic.partitions)
-  const [starts, ends] = await listKnownOffsets(client, partitions, [EARLIEST, LATEST], () => {})
+  const [starts, ends] = await listLogOffsets(client, partitions, [EARLIEST, LATEST])
   /** Counts the records before some offsets, in which -1 is the end. Returns NaN if an offset is unknown. */
   const count = ({ partitions }: Topic, until: Offsets = ends!) =>
     sum(
@@ -52,11 +55,17 @@ export async function findLosses(client: Client, steps: readonly Step[]): Promis
   const ofUsers = topics.filter(
     ({ name, isInternal }) => !(isInternal || name === SCHEMAS_TOPIC) || ruleSteps.some(step => step.name === name),
   )
-  warnings.push(...(await judgeRules(client, await readLimitChanges(client, ruleSteps, ofUsers), count)))
-  if (ofCluster && (await findHiddenTopics(client, { topics: [], exclude: [] }, false)).length > 0) {
-    warnings.push({ step: ofCluster, losingTopic: '*', text: 'May delete records of topics that you may not see.' })
+  const { changes, limitsOthers } = await readLimitChanges(client, ruleSteps, ofUsers)
+  warnings.push(...(await judgeRules(client, changes, count)))
+  if (limitsOthers && (await findHiddenTopics(client, { topics: [], exclude: [] }, false)).length > 0) {
+    warnings.push({ step: ofCluster!, losingTopic: '*', text: 'May delete records of topics that you may not see.' })
   }
   return warnings
+}
+
+/** Includes the records that are not yet on all replicas, because `acks=1` has acknowledged them. */
+function listLogOffsets(client: Client, partitions: readonly TopicPartition[], timestamps: readonly number[]) {
+  return listKnownOffsets(client, partitions, timestamps, () => {}, listWithUnreplicated)
 }
 
 function recordsText(count: number): string {
@@ -79,72 +88,83 @@ async function readReaders(client: Client): Promise<(topic: string) => string> {
   }
 }
 
-async function judgeRules(
-  client: Client,
-  changes: readonly LimitChange[],
-  count: (topic: Topic, until?: Offsets) => number,
-) {
+async function judgeRules(client: Client, changes: readonly LimitChange[], count: Contents['count']) {
   const kept = new Map<number, Offsets>()
-  for (const [ms, some] of groupBy(
-    changes.filter(({ before, after }) => after.ms < before.ms),
-    ({ after }) => after.ms,
-  )) {
+  const lowered = changes.flatMap(({ topic, before, after }) =>
+    AGES.filter(age => after[age] < before[age] && after[age] > 0).map(age => ({ topic, ms: after[age] })),
+  )
+  for (const [ms, some] of groupBy(lowered, ({ ms }) => ms)) {
     const partitions = some.flatMap(({ topic }) => topic.partitions)
-    kept.set(ms, (await listKnownOffsets(client, partitions, [Math.max(0, Math.floor(wallTime()) - ms)], () => {}))[0]!)
+    kept.set(ms, (await listLogOffsets(client, partitions, [Math.max(0, Math.floor(wallTime()) - ms)]))[0]!)
   }
   const sizes = changes.some(({ before, after }) => after.bytes < before.bytes)
     ? await readSizes(client)
     : new Map<string, number>()
 
-  return changes.flatMap(({ step, topic, before, after }) => {
-    const warnings: Warning[] = []
-    const records = count(topic)
-    const warn = (text: string, lost: number) =>
-      warnings.push({
-        step,
-        text: step.name === '' ? `${topic.name}: ${text}` : text,
-        losingTopic: lost === 0 ? undefined : topic.name,
-      })
-    if (after.ms < before.ms) {
-      const old = count(topic, kept.get(after.ms))
-      const now = old === 0 ? 'none' : `up to ${recordsText(old)}`
-      warn(
-        `A shorter retention: it deletes records older than ${durationText(after.ms)}, of which there are now ${now}.`,
-        old,
-      )
-    }
-    if (after.bytes < before.bytes) {
-      // The disks do not tell how much a tiered topic has.
-      const excess = sum(
-        topic.partitions.map(one => Math.max(0, (before.isTiered ? NaN : sizes.get(nameOf(one))!) - after.bytes)),
-      )
-      const amount =
-        records === 0 || excess === 0
-          ? 'nothing'
-          : Number.isNaN(excess)
-            ? `some of ${recordsText(records)}`
-            : `up to ${sizeText(excess)}`
-      warn(
-        `A smaller retention: it keeps ${sizeText(after.bytes)} of each partition, and now deletes ${amount}.`,
-        records === 0 ? 0 : excess,
-      )
-    }
-    const [wasCompacted, isCompacted] = [before, after].map(({ policy }) => policy.includes('compact'))
-    if (after.replacedMs < before.replacedMs) {
-      const cause = wasCompacted ? 'An earlier compaction' : 'A new cleanup policy, which needs keys'
-      warn(`${cause}: of ${recordsText(records)}, only the last of each key stays.`, records)
-    } else if (after.tombstoneMs < before.tombstoneMs) {
-      warn('Tombstones are deleted sooner, so a consumer that is behind may miss deletions.', records)
-    } else if (after.policy !== before.policy && warnings.length === 0) {
-      warn(
-        `A new cleanup policy: ${wasCompacted && !isCompacted ? 'the topic is no longer compacted' : 'it deletes no more than before'}.`,
-        0,
-      )
-    }
-    if (before.isTiered && !after.isTiered)
-      warn('Turns tiered storage off, which deletes the records that are only in the object store.', records)
+  const all = changes.flatMap(change => judge(change, { count, kept, sizes }))
+  // Brokers with different defaults may give the same warning.
+  return [...new Map(all.map(one => [`${one.step.name} ${one.text}`, one])).values()]
+}
+
+interface Contents {
+  readonly count: (topic: Topic, until?: Offsets) => number
+  /** For each age, the offsets of the first records that are younger. */
+  readonly kept: ReadonlyMap<number, Offsets>
+  readonly sizes: ReadonlyMap<string, number>
+}
+
+function judge({ step, topic, before, after, isUnknown }: LimitChange, { count, kept, sizes }: Contents): Warning[] {
+  const warnings: Warning[] = []
+  const records = count(topic)
+  const warn = (text: string, lost: number) =>
+    warnings.push({
+      step,
+      text: step.name === '' ? `${topic.name}: ${text}` : text,
+      losingTopic: lost === 0 ? undefined : topic.name,
+    })
+  if (isUnknown) {
+    warn(`It gets a broker's default, which cannot be read, and has ${recordsText(records)}.`, records)
     return warnings
-  })
+  }
+  const warnOfAge = (effect: string, ms: number) => {
+    const old = count(topic, kept.get(ms))
+    const now = old === 0 ? 'none' : Number.isNaN(old) ? 'an unknown number' : `up to ${recordsText(old)}`
+    warn(`${effect} older than ${durationText(ms)}, of which there are now ${now}.`, old)
+  }
+  if (after.ms < before.ms) warnOfAge('A shorter retention: it deletes records', after.ms)
+  if (after.bytes < before.bytes) {
+    // The disks do not tell how much a tiered topic has.
+    const excess = sum(
+      topic.partitions.map(one => Math.max(0, (before.isTiered ? NaN : sizes.get(nameOf(one))!) - after.bytes)),
+    )
+    const amount =
+      records === 0 || excess === 0
+        ? 'nothing'
+        : Number.isNaN(excess)
+          ? `some of ${recordsText(records)}`
+          : `up to ${sizeText(excess)}`
+    warn(
+      `A smaller retention: it keeps ${sizeText(after.bytes)} of each partition, and now deletes ${amount}.`,
+      records === 0 ? 0 : excess,
+    )
+  }
+  const [wasCompacted, isCompacted] = [before, after].map(({ policy }) => policy.includes('compact'))
+  if (after.replacedMs < before.replacedMs) {
+    const cause = wasCompacted ? 'An earlier compaction' : 'A new cleanup policy, which needs keys'
+    if (after.replacedMs > 0) warnOfAge(`${cause}: it deletes replaced records`, after.replacedMs)
+    else warn(`${cause}: of ${recordsText(records)}, only the last of each key stays.`, records)
+  }
+  if (wasCompacted && after.tombstoneMs < before.tombstoneMs) {
+    warnOfAge('Tombstones are deleted sooner, so consumers may miss deletions among the records', after.tombstoneMs)
+  } else if (after.policy !== before.policy && warnings.length === 0) {
+    warn(
+      `A new cleanup policy: ${wasCompacted && !isCompacted ? 'the topic is no longer compacted' : 'it deletes no more than before'}.`,
+      0,
+    )
+  }
+  if (before.isTiered && !after.isTiered)
+    warn('Turns tiered storage off, which deletes the records that are only in the object store.', records)
+  return warnings
 }
 
 /** Reads the size of each partition's largest replica. */

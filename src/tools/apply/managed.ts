@@ -4,6 +4,7 @@ import { COPY_WRITER_OPTION } from '../../config/copy-writer.js'
 import { brokerOptionOf, findOption } from '../../config/options.js'
 import { MIN_ISR } from '../../config/replica-defaults.js'
 import { validValue } from '../../config/values.js'
+import { ownerOfRate, RATE_OPTIONS } from '../../planner/throttles.js'
 import { STATE_OPTIONS } from '../transfer/broker-defaults.js'
 import type { Ownership } from './file/ownership.js'
 import type { Plan } from './plan.js'
@@ -26,7 +27,14 @@ export function normalValue(scope: ConfigScope, name: string, text: string): str
 /** Whether the cluster or a tool has stored this config for itself, such as the throttle of a running move. */
 export function isBookkeeping(scope: ConfigScope, name: string, value: string | null): boolean {
   const isFirstDefault = scope === 'cluster' && name === MIN_ISR && value === '1'
-  return isFirstDefault || name === COPY_WRITER_OPTION || STATE_OPTIONS.includes(name) || name.includes('.throttled.')
+  const isClaim = RATE_OPTIONS.some(option => option === name) && ownerOfRate(value ?? undefined) !== null
+  return (
+    isFirstDefault ||
+    isClaim ||
+    name === COPY_WRITER_OPTION ||
+    STATE_OPTIONS.includes(name) ||
+    name.includes('.throttled.')
+  )
 }
 
 /** Whether a file could have this config. One that no file can list, such as a plugin's or a secret, must stay. */

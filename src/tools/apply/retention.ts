@@ -1,12 +1,17 @@
 /** Works out which records each topic keeps before, between and after the steps of a plan. */
+import { unique } from '../../base/lists.js'
 import { findOption } from '../../config/options.js'
-import { parseRetentionLimit } from '../../kafka-client/admin/configs.js'
+import { configResource, parseRetentionLimit } from '../../kafka-client/admin/configs.js'
 import type { Client } from '../../kafka-client/client.js'
+import { nullIfFailure } from '../../kafka-client/failure.js'
 import type { Topic } from '../../kafka-client/partitions.js'
-import type { Step } from './plan.js'
-import { readBrokerValues, readConfigs } from './read-cluster.js'
+import type { Configs, Step } from './plan.js'
+import { readConfigs } from './read-cluster.js'
 
-/** The topic configs that promise to keep records, each with the value that keeps the fewest. */
+/**
+ * The topic configs that promise to keep records, each with the value that keeps the fewest. Others, such as
+ * segment.ms, only decide when a broker gets round to what it may already delete.
+ */
 const STRICTEST = {
   'cleanup.policy': 'compact,delete',
   'retention.ms': '0',
@@ -29,12 +34,17 @@ export interface Limits {
   readonly isTiered: boolean
 }
 
-export interface LimitChange {
-  readonly step: Step
-  readonly topic: Topic
+interface Limited {
   readonly before: Limits
   /** The strictest limits that the topic gets, also if the plan stops between its step and that of the cluster. */
   readonly after: Limits
+  /** Whether the topic gets a default that cannot be read. */
+  readonly isUnknown: boolean
+}
+
+export interface LimitChange extends Limited {
+  readonly step: Step
+  readonly topic: Topic
 }
 
 const brokerName = (rule: Rule) => findOption('topic', rule)!.synonyms[0]
@@ -60,47 +70,91 @@ function limitsOf(...states: ((rule: Rule) => string)[]): Limits {
   }
 }
 
-/** A cluster-wide config applies to each topic that has none of its own. An unknown default counts as the strictest. */
+/** Whether a topic may lose something that it keeps now. */
+function isStricter({ before, after, isUnknown }: Limited): boolean {
+  const isLess = (['ms', 'bytes', 'replacedMs', 'tombstoneMs'] as const).some(limit => after[limit] < before[limit])
+  return isUnknown || isLess || (before.isTiered && !after.isTiered)
+}
+
+/** The value that a broker gives to topics without their own, after a step of the cluster. */
+type Defaults = (rule: Rule, ofCluster?: Step) => string | undefined
+
+/** Returns null if the broker is down, or the user may not read its configs. */
+async function readDefaults(client: Client, broker: number): Promise<Defaults | null> {
+  const entries = await configResource(client, 'broker', String(broker)).readDocumented().catch(nullIfFailure)
+  if (entries === null) return null
+  const byName = new Map(entries.map(entry => [entry.name, [entry, ...entry.overridden]]))
+  return (rule, ofCluster) => {
+    const get = (name: string) => {
+      const from = (...sources: string[]) =>
+        byName.get(name)?.find(one => one.name === name && sources.includes(one.source))?.value
+      const field = fieldOf(ofCluster, name)
+      return from('broker') ?? (field ? field.value : from('cluster')) ?? from('file', 'default') ?? undefined
+    }
+    const inMs = (unit: string, ms: number) =>
+      get(`log.retention.${unit}`)?.replace(/^\d+$/, text => `${Number(text) * ms}`)
+    return rule === 'retention.ms'
+      ? (inMs('ms', 1) ?? inMs('minutes', 60_000) ?? inMs('hours', 3_600_000))
+      : get(brokerName(rule) ?? '')
+  }
+}
+
+const fieldOf = (step: Step | undefined, name: string | undefined) => step?.fields.find(field => field.name === name)
+
+/** `states` has the steps that are done at each moment which counts, with the end of the plan first. */
+function limit(
+  { own, inherited }: Configs,
+  defaults: Defaults | null,
+  states: readonly (Step | undefined)[][],
+): Limited {
+  let isUnknown = false
+  const stateAfter = (ofTopic?: Step, ofCluster?: Step) => (rule: Rule) => {
+    const [topicField, clusterField] = [fieldOf(ofTopic, rule), fieldOf(ofCluster, brokerName(rule))]
+    const value =
+      (topicField ? topicField.value : own.get(rule)) ??
+      defaults?.(rule, ofCluster) ??
+      (clusterField ? clusterField.value : inherited?.get(rule)) ??
+      null
+    isUnknown ||= value === null && brokerName(rule) !== undefined
+    return value ?? STRICTEST[rule]
+  }
+  const [before, after] = [limitsOf(stateAfter()), limitsOf(...states.map(steps => stateAfter(...steps)))]
+  return { before, after, isUnknown }
+}
+
+/**
+ * Each broker with a replica applies its own defaults, so a topic has one change for each distinct result.
+ * `limitsOthers` tells whether the step of the cluster may also delete records of topics that are not among `all`.
+ */
 export async function readLimitChanges(
   client: Client,
   steps: readonly Step<'setConfigs'>[],
   all: readonly Topic[],
-): Promise<LimitChange[]> {
+): Promise<{ changes: LimitChange[]; limitsOthers: boolean }> {
+  if (steps.length === 0) return { changes: [], limitsOthers: false }
   const positions = new Map(steps.map(({ name }, index) => [name, index]))
   const stepOf = (name: string) => steps[positions.get(name) ?? -1]
   const topics = all.filter(({ name }) => positions.has('') || positions.has(name))
-  const configs = await readConfigs(
-    client,
-    'topic',
-    topics.map(({ name }) => name),
-    RULES,
-    RULES,
-  )
-  const hasRemoval = steps.some(({ fields }) => fields.some(({ value }) => value === null))
-  const broker = hasRemoval ? await readBrokerValues(client) : new Map<string, string>()
-  const inMs = (unit: string, ms: number) =>
-    broker.get(`log.retention.${unit}`)?.replace(/^\d+$/, text => `${Number(text) * ms}`)
-  const defaultOf = (rule: Rule) =>
-    rule === 'retention.ms'
-      ? (inMs('ms', 1) ?? inMs('minutes', 60_000) ?? inMs('hours', 3_600_000))
-      : broker.get(brokerName(rule) ?? '')
+  const names = topics.map(({ name }) => name)
+  const configs = await readConfigs(client, 'topic', names, RULES, RULES)
+  const running = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
+  const brokers = new Map(await Promise.all(running.map(async id => [id, await readDefaults(client, id)] as const)))
+  const ofCluster = stepOf('')
 
-  return topics.map(topic => {
-    const { own, inherited } = configs.get(topic.name)!
-    const stateAfter = (ofTopic?: Step, ofCluster?: Step) => (rule: Rule) => {
-      const topicField = ofTopic?.fields.find(({ name }) => name === rule)
-      const clusterField = ofCluster?.fields.find(({ name }) => name === brokerName(rule))
-      const fallback = clusterField ? clusterField.value : own.has(rule) ? defaultOf(rule) : inherited!.get(rule)
-      return (topicField ? topicField.value : own.get(rule)) ?? fallback ?? STRICTEST[rule]
-    }
-    const [ofTopic, ofCluster] = [stepOf(topic.name), stepOf('')]
+  const changes = topics.flatMap(topic => {
+    const ofTopic = stepOf(topic.name)
     const isTopicFirst = (positions.get(topic.name) ?? Infinity) < (positions.get('') ?? Infinity)
-    const between = isTopicFirst ? stateAfter(ofTopic) : stateAfter(undefined, ofCluster)
-    return {
-      step: ofTopic ?? ofCluster!,
-      topic,
-      before: limitsOf(stateAfter()),
-      after: limitsOf(stateAfter(ofTopic, ofCluster), between),
-    }
+    const states = [[ofTopic, ofCluster], isTopicFirst ? [ofTopic] : [undefined, ofCluster]]
+    const results = unique(topic.partitions.flatMap(({ replicas }) => replicas)).map(id =>
+      limit(configs.get(topic.name)!, brokers.get(id) ?? null, states),
+    )
+    const distinct = new Map(results.map(result => [JSON.stringify(result), result]))
+    return [...distinct.values()].map(result => ({ ...result, step: ofTopic ?? ofCluster!, topic }))
   })
+  // A topic with both policies feels each limit.
+  const others = [new Map(), new Map([['cleanup.policy', STRICTEST['cleanup.policy']]])]
+  const limitsOthers = [...brokers.values()].some(defaults =>
+    others.some(own => ofCluster && isStricter(limit({ own }, defaults, [[undefined, ofCluster]]))),
+  )
+  return { changes, limitsOthers }
 }

@@ -7,7 +7,7 @@ import { supportsRanges } from '../../kafka-client/admin/access/authorizer-setti
 import { findLockOut } from '../../kafka-client/admin/access/lock-out.js'
 import { readConfigWarnings } from '../../kafka-client/admin/config-warnings.js'
 import { Survey } from '../../kafka-client/admin/survey.js'
-import { expectChangeable } from '../../kafka-client/admin/topics.js'
+import { expectChangeable, expectSettled } from '../../kafka-client/admin/topics.js'
 import {
   describeUnchanged,
   findNameDoubt,
@@ -65,6 +65,8 @@ export async function review(plan: Plan, state: ClusterState, options: ReviewOpt
   if (registry !== null) plan.problems.push(...(await findIncompatible(registry, steps, state)))
   const resized = stepsOf(steps, 'addPartitions', 'deleteTopic').map(({ name }) => name)
   if (resized.length > 0) await attempt(expectChangeable(client, await findTopics(client, resized), force))
+  const enlarged = stepsOf(steps, 'addPartitions').map(({ name }) => name)
+  if (enlarged.length > 0) await attempt(expectSettled(client, enlarged))
   await attempt(
     sendSteps(
       targetOf(options, () => {}),
@@ -80,6 +82,8 @@ export async function review(plan: Plan, state: ClusterState, options: ReviewOpt
     found.warnings.push({ step, text: 'Producers can no longer use this version. Its records stay readable.' })
   }
   for (const step of stepsOf(steps, 'register')) {
+    if (step.version.isForced)
+      found.warnings.push({ step, text: 'With force: true, it is not checked, so consumers may fail to read records.' })
     for (const text of step.version.isImport ? [] : (step.version.parse().warnings?.() ?? []))
       found.warnings.push({ step, text: sentence(text) })
   }

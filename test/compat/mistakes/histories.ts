@@ -67,6 +67,8 @@ export const historyScenarios: readonly Scenario[] = [
       const values = await startWithRecords(site)
       await site.stop(1)
       values.push(...(await site.produce('orders', 900, 'late')))
+      // A start replays the journal into the segments, which would look like a change by the refused start below.
+      await eventually(async () => assert([2, 3].every(id => logsOf(site.node(id)).at(-1)!.includes(values.at(-1)!))))
       const recover = recoverOn(site.node(1), '--lost', '2,3')
       site.node(3).signal('SIGSTOP')
       const refused = await site.attempt(recover)

@@ -82,7 +82,12 @@ class PageReader {
     else if (language === 'console') {
       for (const [, command, shown] of code.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm)) {
         if (marker === 'keeps running') await this.#start(command!, shown!)
-        else await this.#compare(command!, shown!, marker === 'fails' ? 1 : 0)
+        else
+          await this.#compare(
+            command!,
+            shown!,
+            marker === 'fails' ? 1 : Number(/^exits with (\d+)$/.exec(marker ?? '')?.[1] ?? 0),
+          )
       }
     } else assert.fail(`cannot follow a block with the language "${language}"`)
   }

@@ -60,6 +60,20 @@ for (const [before, after, isLoss, text] of [
     true,
     /An earlier compaction/,
   ],
+  [
+    { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '30d' },
+    'min.compaction.lag.ms: 4d',
+    true,
+    /up to 1 record/,
+  ],
+  [{ 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '30d' }, 'min.compaction.lag.ms: 6d', false, /now none/],
+  [{ 'cleanup.policy': 'compact', 'delete.retention.ms': '30d' }, 'delete.retention.ms: 6d', false, /now none/],
+  [
+    { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '30d' },
+    'min.compaction.lag.ms: 6d, delete.retention.ms: 1h',
+    true,
+    /Tombstones/,
+  ],
   [{ 'cleanup.policy': 'compact' }, 'min.compaction.lag.ms: 1d', false, /^$/],
   [{ 'cleanup.policy': 'compact' }, 'delete.retention.ms: 1h', true, /Tombstones are deleted sooner/],
   [{ 'min.compaction.lag.ms': '30d' }, 'min.compaction.lag.ms: 0, delete.retention.ms: 1h', false, /^$/],
@@ -145,4 +159,37 @@ test('offsets that cannot be read count as a loss', async t => {
   kafka.fault({ api: 'ListOffsets', error: 'NOT_LEADER_OR_FOLLOWER' })
   const { losing, text } = await warningsOf('owns: { topics: empty }\ntopics: {}', ' --prune --timeout 300ms')
   assert.deepEqual([losing, /an unknown number of records/.test(text)], [['empty'], true])
+})
+
+test('a pruned config of the cluster is judged by the config of the node below it', async t => {
+  for (const [options, losing] of [
+    [{}, []],
+    [{ 'log.retention.ms': 2 * DAY_MS }, ['t']],
+  ] as const) {
+    const { kafka, ok, warningsOf } = await withRecords(t, {}, { options, records: {} })
+    await ok('configs set --cluster log.retention.ms=6d --yes')
+    await kafka.produce('t', [aged(3)])
+    assert.deepEqual((await warningsOf('owns: { config: log.* }\nconfig: {}', ' --prune')).losing, losing)
+  }
+})
+
+test('a user who sees only some topics is told what cannot be read, and may raise the retention of all', async t => {
+  const acls = [
+    ...['team', 'ops'].map(user => ({ user, allow: 'all', topic: 't' })),
+    { user: 'ops', allow: ['describe', 'describe-configs'], cluster: true },
+  ]
+  const { as, file } = await withRecords(
+    t,
+    { 'retention.ms': '20d' },
+    { users: { team: 'secret', ops: 'secret' }, acls },
+  )
+  const planOf = async (user: string, text: string) =>
+    (await as(user).run(`apply ${file(text)} --dry-run --prune`)).stdout
+  assert.match(
+    await planOf('team', 'owns: { topics: t }\ntopics: [t]'),
+    /DATA LOSS\. It gets a broker's default, which/,
+  )
+  const owns = 'owns: { config: log.* }\n'
+  assert.match(await planOf('ops', `${owns}config: { log.retention.ms: 6d }`), /topics that you may not see/)
+  assert.match(await planOf('ops', `${owns}config: { log.retention.ms: 60d }`), /^[^!]*1 to change/)
 })

@@ -113,6 +113,6 @@ test('an export of a history that breaks its level loads into a new registry', a
   const exported = await ok('export')
   assert.equal(exported.match(/force: true/g)?.length, 1)
   const copy = await brokerForFiles(t)
-  await copy.ok(`apply ${copy.file(exported)} -y`)
+  assert.match(await copy.ok(`apply ${copy.file(exported)} -y`), /! With force: true, it is not checked/)
   assert.equal(await copy.ok('export'), exported)
 })
