@@ -45,7 +45,8 @@ export function nodeFiles(site: Site, { id, host, isVoter }: SiteNode, { ca, byH
   const listeners = ['CLIENT', 'INTERNAL', ...(isVoter ? ['CONTROLLER' as const] : [])] as const
   // A machine's own name may lead to loopback there, or to an address beyond NAT, so the node binds all interfaces.
   const bound = isLoopback(host) ? host : ''
-  const secret = (name: keyof Site['passwords']) => `\${file:${ETC}/passwords.properties:${name}}`
+  const secret = (name: keyof Site['passwords'] | 'login.user' | 'login.password') =>
+    `\${file:${ETC}/passwords.properties:${name}}`
   const voters = site.nodes.filter(node => node.isVoter).map(node => `${node.id}@${node.host}:${PORTS.CONTROLLER}`)
   const options = {
     'node.id': `${id}`,
@@ -65,8 +66,8 @@ export function nodeFiles(site: Site, { id, host, isVoter }: SiteNode, { ca, byH
     ...securityOptions({
       keyStore: `${ETC}/node.pem`,
       trust: trustIn(ca, 'location', `${ETC}/ca.pem`),
-      nodeUser: 'node',
-      passwords: { admin: secret('admin'), node: secret('node') },
+      login: [secret('login.user'), secret('login.password')],
+      passwords: { admin: secret('admin'), node: secret('node'), node2: secret('node2') },
       superUsers: [],
       metricsToken: secret('metrics'),
     }),
@@ -75,10 +76,11 @@ export function nodeFiles(site: Site, { id, host, isVoter }: SiteNode, { ca, byH
   return {
     identity: `node ${id} (${host}) of cluster ${site.clusterId}\n`,
     'server.properties': properties(`Node ${id}, on ${host}. This file has no secrets.`, options),
-    'passwords.properties': properties(
-      '`ottla cluster init` writes this file from admin/cluster.json.',
-      site.passwords,
-    ),
+    'passwords.properties': properties('`ottla cluster init` writes this file from admin/cluster.json.', {
+      ...site.passwords,
+      'login.user': site.nodeUser,
+      'login.password': site.passwords[site.nodeUser],
+    }),
     'node.pem': byHost.get(host)!,
     ...(ca !== null && { 'ca.pem': ca }),
     'seed.yaml': SEED,

@@ -1,6 +1,7 @@
 /** `ottla cluster init`: writes the folders of a secured cluster, or brings them up to date. It uses no network. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { parseProperties } from '../../config/properties.js'
 import { decodeText } from '../../config/text-file.js'
 import { Failure, shellWord, usage } from '../../kafka-client/failure.js'
 import { readPemCertificates } from '../../security/tls/pem.js'
@@ -9,8 +10,8 @@ import { table } from '../admin/table.js'
 import { parseDays } from '../certificates.js'
 import { writeDurableFile } from '../durable-file.js'
 import { adminFiles, EDITABLE, type Files, nodeFiles } from './folders.js'
-import { issueKeyStores, readKeyStores } from './key-stores.js'
-import { ADMIN, checkHosts, newSite, parseSite, type Site, withHosts } from './site.js'
+import { issueKeyStores, type KeyStores, readKeyStores } from './key-stores.js'
+import { ADMIN, checkHosts, expectSameLogins, newSite, parseSite, type Site, withHosts } from './site.js'
 
 interface InitFlags {
   readonly hosts?: readonly string[]
@@ -20,6 +21,7 @@ interface InitFlags {
 }
 
 const SITE_FILE = 'cluster.json'
+const GIT_IGNORE = '.gitignore'
 
 export async function init(session: AdminSession, flags: InitFlags): Promise<void> {
   const { out = 'ottla-setup', certificates } = flags
@@ -37,6 +39,11 @@ export async function init(session: AdminSession, flags: InitFlags): Promise<voi
     )
   }
   const nodes = site.nodes.filter(({ isRemoved }) => !isRemoved)
+  for (const { host } of before?.nodes.filter(({ isRemoved }) => !isRemoved) ?? []) {
+    const path = join(out, host, 'passwords.properties')
+    const old = existsSync(path) ? parseProperties(readFileSync(path, 'utf8'), path) : null
+    if (old?.ok) expectSameLogins(site, old.properties)
+  }
   const stores =
     certificates === undefined
       ? issueKeyStores(admin, nodes, before === null, Date.now(), parseDays(flags.days))
@@ -45,13 +52,19 @@ export async function init(session: AdminSession, flags: InitFlags): Promise<voi
 
   // What cannot be made again comes first, so that a second run after a crash continues with it.
   const { newCaKey, ca } = stores
-  write(admin, {
-    ...(newCaKey && { 'ca.key': newCaKey, 'ca.pem': ca! }),
-    [SITE_FILE]: `${JSON.stringify(site, null, 2)}\n`,
-  })
-  write(admin, adminFiles(site, nodes, ca))
-  for (const node of nodes) write(join(out, node.host), nodeFiles(site, node, stores))
+  write(out, { [GIT_IGNORE]: '# This folder has secrets.\n*\n' })
+  if (newCaKey !== undefined) write(admin, { 'ca.key': newCaKey, 'ca.pem': ca! })
+  write(admin, { [SITE_FILE]: `${JSON.stringify(site, null, 2)}\n` })
+  const ofAdmin = adminFiles(site, nodes, ca)
+  write(admin, ofAdmin)
+  // A node has the administrator's password anyway, and the runbook's commands run on its machine.
+  const login = { 'admin.properties': ofAdmin['admin.properties']! }
+  for (const node of nodes) write(join(out, node.host), { ...nodeFiles(site, node, stores), ...login })
+  await report(session, out, before, site, stores)
+}
 
+async function report(session: AdminSession, out: string, before: Site | null, site: Site, stores: KeyStores) {
+  const [admin, nodes] = [join(out, ADMIN), site.nodes.filter(({ isRemoved }) => !isRemoved)]
   const rows = site.nodes.map(({ id, host, isVoter, isRemoved }) => ({
     node: id,
     folder: join(out, host),
@@ -70,8 +83,10 @@ export async function init(session: AdminSession, flags: InitFlags): Promise<voi
       STATE: 'state',
       'CERTIFICATE UNTIL': 'certificateUntil',
     }),
-    `Keep ${admin} secret and safe: it has the passwords${certificates === undefined ? ' and the key of the CA' : ''}.`,
-    ...(nodes.length < 3 ? ['With fewer than three hosts, the cluster stops when its first node does.'] : []),
+    `Keep ${admin} secret and safe: it has the passwords${site.hasOwnCertificates ? '' : ' and the key of the CA'}.`,
+    ...(nodes.filter(({ isVoter }) => isVoter).length < 3
+      ? ['With fewer than three voters, the cluster stops with one of them: docs/operate/quorum.md#changing-voters']
+      : []),
     'Next, for each node (docs/operate/production.md):',
     `  scp -r ${shellWord(join(out, host))} ${host}:`,
     `  ssh ${host} sudo sh ${host}/install`,
@@ -88,7 +103,7 @@ function readSite(out: string): Site | null {
     )
   const names = (folder: string) => (existsSync(folder) ? readdirSync(folder) : [])
   const others = [
-    ...names(out).filter(name => name !== ADMIN),
+    ...names(out).filter(name => name !== ADMIN && name !== GIT_IGNORE),
     ...names(join(out, ADMIN)).filter(name => !name.startsWith('ca.')),
   ]
   if (others.length === 0) return null

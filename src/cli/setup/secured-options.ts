@@ -8,8 +8,8 @@ export interface Secured {
   readonly keyStore: string
   /** The configs of the trust store. They are empty if public CAs are trusted. */
   readonly trust: Options
-  /** The user with which this node logs in to others. */
-  readonly nodeUser: string
+  /** The credentials with which this node logs in to others. */
+  readonly login: readonly [user: string, password: string]
   /** The passwords of admin and of the users of nodes. */
   readonly passwords: Options
   readonly superUsers: readonly string[]
@@ -17,17 +17,17 @@ export interface Secured {
 }
 
 /** The users with which nodes log in. Having two allows password rotation: change one while nodes use the other. */
-export const NODE_USERS = ['node', 'node2']
+export const NODE_USERS = ['node', 'node2'] as const
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 export const SCRAM_MODULE = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
 
 /** Nodes and the administrator use PLAIN, which works before the cluster has any metadata, and after a restore. */
-export function securityOptions({ keyStore, trust, nodeUser, passwords, superUsers, metricsToken }: Secured): Options {
+export function securityOptions({ keyStore, trust, login, passwords, superUsers, metricsToken }: Secured): Options {
   // The user admin may also log in on the listeners between nodes, because some Kafka tools talk to controllers.
-  const login = plainModule({ username: nodeUser, password: passwords[nodeUser]!, ...accepted(passwords) })
+  const module = plainModule({ username: login[0], password: login[1], ...accepted(passwords) })
   const betweenNodes = ['internal', 'controller'].flatMap(name => [
     [`listener.name.${name}.sasl.enabled.mechanisms`, 'PLAIN'],
-    [`listener.name.${name}.plain.sasl.jaas.config`, login],
+    [`listener.name.${name}.plain.sasl.jaas.config`, module],
   ])
   return {
     'listener.security.protocol.map': 'CLIENT:SASL_SSL,INTERNAL:SASL_SSL,CONTROLLER:SASL_SSL,EXTERNAL:SASL_SSL',

@@ -4,8 +4,9 @@ import { isIPv4 } from 'node:net'
 import { Failure, usage } from '../../kafka-client/failure.js'
 import { createNodeRandom } from '../../runtime/node/random.js'
 import { abridged } from '../../runtime/text.js'
+import { NODE_USERS } from './secured-options.js'
 
-const SECRETS = ['admin', 'backup', 'node', 'metrics'] as const
+const SECRETS = ['admin', 'backup', ...NODE_USERS, 'metrics'] as const
 
 export interface Site {
   readonly version: 1
@@ -13,6 +14,8 @@ export interface Site {
   /** Every host that the cluster has had. A removed one keeps its id, so that no other host gets it. */
   readonly nodes: readonly SiteNode[]
   readonly passwords: Readonly<Record<(typeof SECRETS)[number], string>>
+  /** The user with which the nodes log in to each other. They accept both. */
+  readonly nodeUser: (typeof NODE_USERS)[number]
   /** True if the user supplies the certificates. */
   readonly hasOwnCertificates: boolean
 }
@@ -39,6 +42,7 @@ export function newSite(hosts: readonly string[], hasOwnCertificates: boolean): 
     clusterId: createNodeRandom().uuid(),
     nodes: hosts.map((host, index) => ({ id: index + 1, host, isVoter: index < voters })),
     passwords: Object.fromEntries(SECRETS.map(name => [name, randomBytes(24).toString('hex')])) as Site['passwords'],
+    nodeUser: 'node',
     hasOwnCertificates,
   }
 }
@@ -47,9 +51,11 @@ export function newSite(hosts: readonly string[], hasOwnCertificates: boolean): 
 export function withHosts(site: Site, hosts: readonly string[]): Site {
   const known = site.nodes.map(({ host }) => host)
   const added = hosts.filter(host => !known.includes(host))
-  const voters = site.nodes.filter(({ host, isVoter }) => isVoter && !hosts.includes(host)).map(({ host }) => host)
-  if (voters.length > 0) {
-    const all = [...site.nodes.filter(({ isRemoved }) => !isRemoved).map(({ host }) => host), ...added]
+  const current = site.nodes.filter(({ isRemoved }) => !isRemoved)
+  const voters = current.filter(({ host, isVoter }) => isVoter && !hosts.includes(host)).map(({ host }) => host)
+  // A cluster loses its voters one at a time, so a list without most of them was meant otherwise.
+  if (2 * voters.length > current.filter(({ isVoter }) => isVoter).length) {
+    const all = [...current.map(({ host }) => host), ...added]
     throw usage(
       `--hosts lacks the voters ${abridged(voters)}. To add hosts, list them all: --hosts ${all.join()}. For another cluster, use another --out`,
     )
@@ -64,6 +70,8 @@ export function withHosts(site: Site, hosts: readonly string[]): Site {
 export function checkHosts(given: readonly string[]): string[] {
   const hosts = given.map(host => host.trim().toLowerCase())
   for (const [index, host] of hosts.entries()) {
+    if (host === ADMIN)
+      throw usage(`--hosts: the folder ${ADMIN} is the administrator's, so give that host's full name`)
     if (!isHost(host)) throw usage(`--hosts '${host}': allowed is a host name or an IPv4 address, without a port`)
     if (hosts.indexOf(host) < index) throw usage(`--hosts has ${host} twice, but each node needs a machine of its own`)
   }
@@ -89,5 +97,17 @@ export function parseSite(path: string, text: string): Site {
   if (!hasNodes || !/^[\w-]{22}$/.test(site.clusterId)) throw refusal('its nodes or its clusterId are damaged')
   const weak = SECRETS.find(name => !PASSWORD.test(`${site.passwords?.[name]}`))
   if (weak !== undefined) throw refusal(`the password of ${weak} needs 16 or more letters, digits and . _ - ~`)
+  if (!NODE_USERS.includes(site.nodeUser)) throw refusal(`nodeUser must be ${NODE_USERS.join(' or ')}`)
   return site
+}
+
+/** During a rolling restart, nodes with the old and the new passwords must accept each other. */
+export function expectSameLogins(site: Site, old: ReadonlyMap<string, string>): void {
+  const inUse = NODE_USERS.filter(user => user === site.nodeUser || user === old.get('login.user'))
+  const changed = inUse.find(user => old.get(user) !== site.passwords[user])
+  if (changed === undefined) return
+  throw new Failure(
+    `the password of ${changed} has changed while nodes log in with it, so a restarted node would be locked out. ` +
+      'Undo that, and see docs/operate/production.md#change-a-password',
+  )
 }

@@ -46,11 +46,15 @@ const PARTITION_RISKS = {
   'catching-up': 'would lose a replica while another is still catching up',
 } as const
 
-/** Finds the partitions at risk if the nodes stop. Only brokers in `serving` count as live ISR members. */
+/**
+ * Finds the partitions at risk if the nodes stop. Only brokers in `serving` count as live ISR members. `silenceOf`
+ * tells why a broker has not answered.
+ */
 export function partitionRisks(
   partitions: readonly StopPartition[],
   serving: ReadonlySet<number>,
   question: StopQuestion,
+  silenceOf: (broker: number) => string | undefined = () => undefined,
 ): Risk[] {
   const groups = groupBy(partitions, partition => findRisk(partition, serving, question))
   return (Object.keys(PARTITION_RISKS) as (keyof typeof PARTITION_RISKS)[]).flatMap(reason => {
@@ -59,7 +63,9 @@ export function partitionRisks(
     const mayPass = reason !== 'no-spare-replica' && reason !== 'too-many-nodes'
     const lacking = some.flatMap(({ replicas, isr }) => replicas.filter(id => !isr.includes(id) || !serving.has(id)))
     const others = ascending(unique(lacking)).filter(id => !question.stopping.includes(id))
-    const cause = mayPass && others.length > 0 ? ` Not in sync: ${nodesText(others)}.` : ''
+    const silences = others.slice(0, NAMES_MAX).flatMap(id => silenceOf(id) ?? [])
+    const detail = silences.length > 0 ? ` (no answer: ${silences.join('; ')})` : ''
+    const cause = mayPass && others.length > 0 ? ` Not in sync: ${nodesText(others)}${detail}.` : ''
     const names = some.map(nameOf)
     const message = `${counted(names.length, 'partition')} (${abridged(names)}) ${PARTITION_RISKS[reason]}.${cause}`
     return [{ reason, message, mayPass, partitions: names }]

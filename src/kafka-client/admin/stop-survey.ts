@@ -87,7 +87,7 @@ export async function risksOfStopping(client: Client, question: StopQuestion): P
     ...unlistedVoterRisks(NODE_LOGINS_TAG.read(ofLeader ?? {})),
     ...quorumRisks(voters, question),
     ...(quorum?.electionRisks ?? []),
-    ...partitionRisks(partitions, serving, question),
+    ...partitionRisks(partitions, serving, question, id => survey.causeOfSilence(id)),
     ...(hidden.length === 0 ? [] : [hiddenRisk(hidden)]),
     ...(own.some(id => survey.isSilent(id)) ? [noAnswer(survey.gaps.join(' '))] : []),
   ]

@@ -29,7 +29,8 @@ export class Survey {
   readonly halfRestored = new Set<string>()
   readonly #waitMs: number
   readonly #gaps = new Set<string>()
-  readonly #silent = new Set<number>()
+  /** The brokers that have not answered, each with the cause. */
+  readonly #silent = new Map<number, string>()
   /** The brokers that respond, but whose group coordinators do not. */
   readonly #stuckCoordinators = new Set<number>()
 
@@ -51,6 +52,11 @@ export class Survey {
     return this.#silent.size > 0
   }
 
+  /** Why a silent broker has not answered, such as a refused login. */
+  causeOfSilence(broker: number): string | undefined {
+    return this.#silent.get(broker)
+  }
+
   isSilent(broker: number): boolean {
     return this.#silent.has(broker)
   }
@@ -68,14 +74,17 @@ export class Survey {
     const isForCoordinator = isCoordinatorRead(apiName)
     if (this.#silent.has(broker) || (isForCoordinator && this.#stuckCoordinators.has(broker))) return null
     try {
-      const response = await awaitWithin(this.#waitMs, send())
+      let cause = ''
+      const response = await awaitWithin(this.#waitMs, send(), ({ message }) => {
+        cause = message
+      })
       if (response !== null) return response
 
       if (isForCoordinator && (await this.#responds(broker))) {
         this.#stuckCoordinators.add(broker)
         this.addGap(`The groups on node ${broker} are unavailable: it may be waiting for other replicas.`)
       } else {
-        this.#silent.add(broker)
+        this.#silent.set(broker, cause)
         this.addGap(`Node ${broker} does not respond.`)
       }
       return null
@@ -129,12 +138,16 @@ export class Survey {
 }
 
 /** Awaits `reading`. After a timeout or a temporary error, calls `onOutage` and returns null. */
-async function awaitWithin<T>(waitMs: number, reading: Promise<T>, onOutage?: () => void): Promise<T | null> {
+async function awaitWithin<T>(
+  waitMs: number,
+  reading: Promise<T>,
+  onOutage?: (error: Failure) => void,
+): Promise<T | null> {
   try {
     return await withTimeout(waitMs, reading, () => new Failure('no response in time', Status.UNREACHABLE))
   } catch (error) {
     if (!isOutage(error)) throw error
-    onOutage?.()
+    onOutage?.(error as Failure)
     return null
   }
 }

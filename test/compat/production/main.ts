@@ -104,6 +104,11 @@ async function followPage(context: SuiteContext, setup: Setup): Promise<void> {
   })
   await step(context, 'Prometheus scrapes all nodes, with the series of backups', () => checkScrape(setup))
   await step(context, 'nodes renew their certificates without a restart', () => checkRenewal(setup))
+  await check(context, 'no node has logged a warning', async () => {
+    for (const host of NODES)
+      assert.equal(await machines[host].shell(`grep -v '"level":30' /var/log/ottla.log || true`), '', host)
+  })
+  await step(context, 'rolling restarts change the passwords of admin and the nodes', () => checkRotation(setup))
   await step(context, 'no acknowledged record is lost, and the doctor finds nothing', async () => {
     await shell('touch clients/stop')
     assert.equal(await load, null)
@@ -167,12 +172,26 @@ async function checkRenewal({ machines, follow }: Setup): Promise<void> {
   await assert.rejects(wrong, /this machine has node 1 .* but this folder is for node 2/)
 }
 
+async function checkRotation({ machines, follow }: Setup): Promise<void> {
+  const { shell } = machines.vault
+  const round = async (edit: string, login: string) => {
+    await shell(`sed -i '${edit}' ottla-setup/admin/cluster.json`)
+    await follow('Renew the certificates', 0)
+    for (const host of NODES) await follow(START, 1, host)
+    for (const host of NODES) {
+      await shell(`ottla cluster safe-to-stop ${host.at(-1)} --wait 1m --command-config ottla-setup/admin/${login}`)
+      // As in the runbook.
+      await machines[host].shell(`export OTTLA_COMMAND_CONFIG=/etc/ottla/admin.properties; systemctl restart ottla
+        timeout 60 sh -c 'until ottla health -b ${host}:9092; do sleep 1; done'`)
+    }
+  }
+  await round('s/"admin": "/&new-/; s/"nodeUser": "node/&2/', 'backup/backup.properties')
+  await shell('ottla profiles add prod --command-config ottla-setup/admin/admin.properties --replace')
+  await round('s/"node": "/&new-/', 'admin.properties')
+}
+
 async function checkClosed(context: SuiteContext, machines: Setup['machines']): Promise<void> {
   const { shell } = machines.vault
-  await check(context, 'no node has logged a warning', async () => {
-    for (const host of NODES)
-      assert.equal(await machines[host].shell(`grep -v '"level":30' /var/log/ottla.log || true`), '', host)
-  })
   await check(context, 'the units pass systemd-analyze verify', async () => {
     assert.equal(await machines['kafka-1'].shell('systemd-analyze verify /etc/systemd/system/ottla.service'), '')
     assert.equal(await shell('systemd-analyze verify /etc/systemd/system/ottla-backup.{service,timer}'), '')

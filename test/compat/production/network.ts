@@ -71,15 +71,15 @@ export async function bootHosts(
 export async function typeBlock(machines: Record<Host, Machine>, block: string): Promise<string> {
   let output = ''
   for (const line of block.trim().split('\n')) {
-    const [, path, target] = /^scp -r (\S+) (\S+):$/.exec(line) ?? []
-    const [, host, command] = /^ssh (\S+) sudo (.*)$/.exec(line) ?? []
+    const [, path, target] = /^scp (?:-r )?(\S+) (\S+):$/.exec(line) ?? []
+    const [, hasTerminal, host = 'vault', command = line] = /^ssh (-t )?(\S+) sudo (.*)$/.exec(line) ?? [line, '-t']
     if (path !== undefined) {
       await machines[target as Host].write(
         'copy',
         await machines.vault.shell(`tar -C $(dirname ${path}) -c $(basename ${path}) | base64`),
       )
       await machines[target as Host].shell('base64 -d copy | tar -x; rm copy')
-    } else output += await (host === undefined ? machines.vault.type(line) : machines[host as Host].shell(command!))
+    } else output += await machines[host as Host][hasTerminal ? 'type' : 'shell'](command)
   }
   return output
 }

@@ -256,6 +256,7 @@ async function forgetController(client: Client, { id, isRunning, isVoter, hasTra
 function stopLines(leavers: readonly LeavingNode[], keepVoter: boolean): string[] {
   const running = leavers.filter(({ isRunning }) => isRunning).map(({ id }) => id)
   if (running.length === 0) return []
-  if (keepVoter) return [`Restart ${nodesText(running)} with process.roles=controller now, one node at a time.`]
+  if (keepVoter)
+    return [`Restart ${nodesText(running)} with process.roles=controller and only controller listeners, one at a time.`]
   return [`Stop ${nodesText(running)} now, for good: a node that starts again joins the cluster again.`]
 }

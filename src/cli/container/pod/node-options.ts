@@ -73,7 +73,14 @@ function securityOf(pod: Pod, settings: PodSettings): Secured {
   const users = NODE_USERS.filter(user => user === nodeUser || pod.secret('auth', `${user}-password`) !== null)
   const passwords = Object.fromEntries(['admin', ...users].map(user => [user, passwordOf(pod, user)]))
   const [trust, metricsToken] = [trustOptions(pod, settings), secretOf(pod, 'metrics-token')]
-  return { keyStore: keyStoreOf(pod), trust, nodeUser, passwords, superUsers, metricsToken }
+  return {
+    keyStore: keyStoreOf(pod),
+    trust,
+    login: [nodeUser, passwords[nodeUser]!],
+    passwords,
+    superUsers,
+    metricsToken,
+  }
 }
 
 /** The options that the user may override. */

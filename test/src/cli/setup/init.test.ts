@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { appendFileSync, cpSync, globSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { writeCertificates } from '#src/cli/certificates.js'
 import { loadConfig } from '#src/cli/node/load-config.js'
@@ -56,7 +57,9 @@ test('each node gets valid configs and only its own key, and no other user can r
   const { admin } = JSON.parse(read('admin/cluster.json')).passwords
   assert.deepEqual(
     holdersOf(admin).filter(path => !path.endsWith('passwords.properties')),
-    ['admin/admin.properties', 'admin/cluster.json'],
+    ['10.0.0.3', 'a.example.com', 'admin']
+      .map(name => `${name}/admin.properties`)
+      .concat('admin/cluster.json', 'b/admin.properties', 'd/admin.properties'),
   )
   assert.deepEqual(
     [...globSync('**', { cwd: out })].filter(path => statSync(join(out, path)).mode & 0o077),
@@ -85,16 +88,20 @@ test('a second run renews certificates, adds hosts in any order, and keeps ids, 
   await init('--hosts a,b,c,e')
   assert.equal(configOf('e').node.nodeId, 5)
   assert.match(read('admin/prometheus/prometheus.yml'), /"c:9404","e:9404"/)
+  await init('--hosts a,b,e')
+  assert.match(read('admin/clients/java.properties'), /servers=a:9092,b:9092,e:9092$/m)
 })
 
 test('mistakes change nothing, and never lead to a second CA or id', async t => {
   const { out, read, init, refuses } = setupIn(t)
   await refuses('', 2, /has no cluster yet/)
-  for (const hosts of ['a:9092', '../a', 'admin', '0.0.0.0', '10.0.0', '::1'])
+  for (const hosts of ['a:9092', '../a', '0.0.0.0', '10.0.0', '::1'])
     await refuses(`--hosts ${hosts}`, 2, /allowed is a host name/)
+  await refuses('--hosts admin', 2, /is the administrator's/)
   await refuses('--hosts a,A', 2, /has a twice/)
   await refuses('--hosts a --days 0', 2, /--days/)
   await init('--hosts a,b,c')
+  await refuses('--hosts a,d', 2, /lacks the voters b and c|lacks the voters b, c/)
   await refuses('--hosts d', 2, /list them all: --hosts a,b,c,d/)
   await refuses(`--certificates ${out}`, 2, /never replaced/)
 
@@ -132,7 +139,7 @@ test('a user can bring a CA, or certificates, which are checked', async t => {
   await refuses('', 2, /add --certificates/)
   await refuses(`--certificates ${other}`, 1, /has another CA/)
   cpSync(join(other, 'a.pem'), join(own, 'a.pem'))
-  await refuses(`--certificates ${own}`, 1, /leads to no certificate in ca\.pem/)
+  await refuses(`--certificates ${own}`, 1, /leads to no root certificate in ca\.pem/)
   rmSync(join(other, 'ca.pem'))
   await refuses(`--certificates ${other}`, 1, /leads to no public CA/)
 
@@ -142,6 +149,61 @@ test('a user can bring a CA, or certificates, which are checked', async t => {
   assert.ok(
     new X509Certificate(withCa.read('a/node.pem')).checkIssued(new X509Certificate(readFileSync(join(own, 'ca.pem')))),
   )
+})
+
+test('git ignores the folder', async t => {
+  const { out, init } = setupIn(t)
+  await init('--hosts a')
+  execFileSync('git', ['init', '-q', dirname(out)])
+  assert.equal(execFileSync('git', ['-C', dirname(out), 'status', '--porcelain'], { encoding: 'utf8' }), '')
+})
+
+test('the password with which nodes log in cannot change, but the spare one can', async t => {
+  const { out, read, init, refuses } = setupIn(t)
+  await init('--hosts a,b,c')
+  const edit = (from: string, to: string) =>
+    writeFileSync(join(out, 'admin/cluster.json'), read('admin/cluster.json').replace(from, to))
+  const renamed = (user: string) => [`"${user}": "`, `"${user}": "new-`] as const
+  const undo = (user: string) => edit(renamed(user)[1], renamed(user)[0])
+  edit(...renamed('node'))
+  await refuses('', 1, /password of node has changed while nodes log in with it/)
+  edit('"nodeUser": "node"', '"nodeUser": "node2"')
+  await refuses('', 1, /password of node has changed/)
+  undo('node')
+  edit(...renamed('node2'))
+  await refuses('', 1, /password of node2 has changed/)
+  undo('node2')
+  await init()
+  edit(...renamed('node'))
+  await init()
+  assert.match(read('b/passwords.properties'), /^node=new-.*^login\.user=node2$/ms)
+})
+
+test('certificates that clients would refuse are refused: without their root, or not for servers', async t => {
+  const folder = scratchFolder(t)
+  const issue = (name: string, issuer: string | null, ...extensions: string[]) => {
+    const signer = issuer === null ? [] : ['-CA', `${issuer}.crt`, '-CAkey', `${issuer}.key`]
+    const files = ['-subj', `/CN=${name}`, '-keyout', `${name}.key`, '-out', `${name}.crt`]
+    const flags = [...'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes'.split(' '), ...files, ...signer]
+    execFileSync('openssl', [...flags, ...extensions.flatMap(one => ['-addext', one])], { cwd: folder, stdio: 'pipe' })
+    return readFileSync(join(folder, `${name}.crt`), 'utf8')
+  }
+  const [root, middle] = [issue('root', null), issue('middle', 'root')]
+  issue('a', 'middle', 'subjectAltName=DNS:a')
+  issue('b', 'middle', 'subjectAltName=DNS:b', 'extendedKeyUsage=clientAuth')
+  const [own, withCa] = [setupIn(t), setupIn(t)]
+  cpSync(join(folder, 'middle.key'), join(withCa.out, 'admin/ca.key'))
+  const trust = (text: string) => {
+    for (const place of [folder, join(withCa.out, 'admin')]) writeFileSync(join(place, 'ca.pem'), text)
+  }
+  trust(middle)
+  await own.refuses(`--hosts a --certificates ${folder}`, 1, /no root certificate/)
+  await withCa.refuses('--hosts a', 1, /no root certificate/)
+  trust(middle + root)
+  await own.refuses(`--hosts b --certificates ${folder}`, 1, /lacks serverAuth/)
+  await own.init(`--hosts a --certificates ${folder}`)
+  await withCa.init('--hosts a')
+  assert.equal(withCa.read('admin/clients/ca.pem'), middle + root)
 })
 
 test('the stored sample of cluster.json keeps its ids and passwords', async t => {

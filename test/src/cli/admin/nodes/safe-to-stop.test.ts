@@ -21,6 +21,7 @@ test('safe-to-stop follows a rolling restart', async context => {
   const { stdout } = await fails(`cluster safe-to-stop ${next!.nodeId} --json`, 1, /not safe/)
   assert.deepEqual(reasonsOf(stdout), ['quorum', 'under-min-isr'])
   assert.match(stdout, new RegExp(`3 partitions \\(orders-0, orders-1, orders-2\\).*Not in sync: node ${dead!.nodeId}`))
+  assert.match(stdout, /\(no answer: .*127\.0\.0\.1:\d+/)
 
   let started: Promise<void> | undefined
   const onOutput = () => {
