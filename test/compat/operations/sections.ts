@@ -78,7 +78,8 @@ export const SECTIONS: Readonly<Record<string, (site: Site, run: Run) => Promise
 
     const other = site.machine(2)
     await other.shell('cat /dev/zero > /var/lib/ottla/ballast || seq 100000 | ottla produce clicks')
-    await waitFor(other, 'systemctl is-failed ottla')
+    // A start frees the space of the journal, with which the node could go on.
+    await waitFor(other, 'cat /dev/zero >> /var/lib/ottla/ballast || systemctl is-failed ottla')
     await other.shell('mount --options-source=disable -o remount,size=400m /var/lib/ottla')
     await run(1, other)
   },
