@@ -10,7 +10,7 @@ import { listWithUnreplicated } from '../../kafka-client/leader-requests.js'
 import { EARLIEST, LATEST, type Offsets } from '../../kafka-client/offsets.js'
 import { findTopics, nameOf, type Topic, type TopicPartition } from '../../kafka-client/partitions.js'
 import { wallTime } from '../../runtime/node/real-time.js'
-import { abridged, counted, durationText, sizeText } from '../../runtime/text.js'
+import { abridged, counted, durationText, nodesText, sizeText } from '../../runtime/text.js'
 import { findHiddenGroups, findHiddenTopics } from '../transfer/source/hidden.js'
 import { type Step, stepsOf } from './plan.js'
 import { changesLimits, type LimitChange, readLimitChanges } from './retention.js'
@@ -101,9 +101,7 @@ async function judgeRules(client: Client, changes: readonly LimitChange[], count
     ? await readSizes(client)
     : new Map<string, number>()
 
-  const all = changes.flatMap(change => judge(change, { count, kept, sizes }))
-  // Brokers with different defaults may give the same warning.
-  return [...new Map(all.map(one => [`${one.step.name} ${one.text}`, one])).values()]
+  return changes.flatMap(change => judge(change, { count, kept, sizes }))
 }
 
 interface Contents {
@@ -113,17 +111,22 @@ interface Contents {
   readonly sizes: ReadonlyMap<string, number>
 }
 
-function judge({ step, topic, before, after, isUnknown }: LimitChange, { count, kept, sizes }: Contents): Warning[] {
+function judge(change: LimitChange, { count, kept, sizes }: Contents): Warning[] {
+  const { step, topic, brokers, before, after, isUnknown } = change
+  const where = [step.name === '' && topic.name, brokers.length > 0 && `On ${nodesText(brokers)}`].filter(Boolean)
   const warnings: Warning[] = []
   const records = count(topic)
   const warn = (text: string, lost: number) =>
     warnings.push({
       step,
-      text: step.name === '' ? `${topic.name}: ${text}` : text,
+      text: [...where, text].join(': '),
       losingTopic: lost === 0 ? undefined : topic.name,
     })
   if (isUnknown) {
-    warn(`It gets a broker's default, which cannot be read, and has ${recordsText(records)}.`, records)
+    warn(
+      `It gets a broker's default, which cannot be read: the broker is down, or you may not describe the cluster's configs.`,
+      records,
+    )
     return warnings
   }
   const warnOfAge = (effect: string, ms: number) => {

@@ -1,7 +1,10 @@
 /** Works out which records each topic keeps before, between and after the steps of a plan. */
-import { unique } from '../../base/lists.js'
+import { ErrorCode } from '#protocol/errors.js'
+import { DescribeConfigs } from '#protocol/messages/describe-configs.js'
+import { groupBy, unique } from '../../base/lists.js'
+import { CONFIG_SOURCES } from '../../config/describe.js'
 import { findOption } from '../../config/options.js'
-import { configResource, parseRetentionLimit } from '../../kafka-client/admin/configs.js'
+import { parseRetentionLimit, RESOURCE_TYPES } from '../../kafka-client/admin/configs.js'
 import type { Client } from '../../kafka-client/client.js'
 import { nullIfFailure } from '../../kafka-client/failure.js'
 import type { Topic } from '../../kafka-client/partitions.js'
@@ -45,6 +48,8 @@ interface Limited {
 export interface LimitChange extends Limited {
   readonly step: Step
   readonly topic: Topic
+  /** The brokers that it is true of. It is empty if the topic's brokers agree. */
+  readonly brokers: readonly number[]
 }
 
 const brokerName = (rule: Rule) => findOption('topic', rule)!.synonyms[0]
@@ -81,15 +86,23 @@ type Defaults = (rule: Rule, ofCluster?: Step) => string | undefined
 
 /** Returns null if the broker is down, or the user may not read its configs. */
 async function readDefaults(client: Client, broker: number): Promise<Defaults | null> {
-  const entries = await configResource(client, 'broker', String(broker)).readDocumented().catch(nullIfFailure)
-  if (entries === null) return null
-  const byName = new Map(entries.map(entry => [entry.name, [entry, ...entry.overridden]]))
+  const resources = [{ resourceType: RESOURCE_TYPES.broker, resourceName: `${broker}`, configurationKeys: null }]
+  const response = await client
+    .toBroker(broker, DescribeConfigs, { resources, includeSynonyms: true })
+    .catch(nullIfFailure)
+  if (response?.results[0]?.errorCode !== ErrorCode.NONE) return null
+  // Only synonyms tell the truth: beside a dynamic log.retention.ms, the value of log.retention.hours is its default.
+  const layers = groupBy(
+    response.results[0].configs.flatMap(({ synonyms }) => synonyms),
+    ({ name }) => name,
+  )
   return (rule, ofCluster) => {
     const get = (name: string) => {
-      const from = (...sources: string[]) =>
-        byName.get(name)?.find(one => one.name === name && sources.includes(one.source))?.value
+      const from = (source: keyof typeof CONFIG_SOURCES) =>
+        layers.get(name)?.find(one => one.source === CONFIG_SOURCES[source])?.value
       const field = fieldOf(ofCluster, name)
-      return from('broker') ?? (field ? field.value : from('cluster')) ?? from('file', 'default') ?? undefined
+      const dynamic = from('dynamicBroker') ?? (field ? field.value : from('dynamicDefaultBroker'))
+      return dynamic ?? from('staticBroker') ?? from('default') ?? undefined
     }
     const inMs = (unit: string, ms: number) =>
       get(`log.retention.${unit}`)?.replace(/^\d+$/, text => `${Number(text) * ms}`)
@@ -145,11 +158,16 @@ export async function readLimitChanges(
     const ofTopic = stepOf(topic.name)
     const isTopicFirst = (positions.get(topic.name) ?? Infinity) < (positions.get('') ?? Infinity)
     const states = [[ofTopic, ofCluster], isTopicFirst ? [ofTopic] : [undefined, ofCluster]]
-    const results = unique(topic.partitions.flatMap(({ replicas }) => replicas)).map(id =>
-      limit(configs.get(topic.name)!, brokers.get(id) ?? null, states),
+    const limitOn = (id: number) => limit(configs.get(topic.name)!, brokers.get(id) ?? null, states)
+    const alike = groupBy(unique(topic.partitions.flatMap(({ replicas }) => replicas)), id =>
+      JSON.stringify(limitOn(id)),
     )
-    const distinct = new Map(results.map(result => [JSON.stringify(result), result]))
-    return [...distinct.values()].map(result => ({ ...result, step: ofTopic ?? ofCluster!, topic }))
+    return [...alike.values()].map(ids => ({
+      ...limitOn(ids[0]!),
+      step: ofTopic ?? ofCluster!,
+      topic,
+      brokers: alike.size > 1 ? ids : [],
+    }))
   })
   // A topic with both policies feels each limit.
   const others = [new Map(), new Map([['cleanup.policy', STRICTEST['cleanup.policy']]])]

@@ -165,6 +165,9 @@ test('a pruned config of the cluster is judged by the config of the node below i
   for (const [options, losing] of [
     [{}, []],
     [{ 'log.retention.ms': 2 * DAY_MS }, ['t']],
+    [{ 'log.retention.hours': 48 }, ['t']],
+    [{ 'log.retention.hours': 96 }, []],
+    [{ 'log.retention.minutes': 60, 'log.retention.hours': 96 }, ['t']],
   ] as const) {
     const { kafka, ok, warningsOf } = await withRecords(t, {}, { options, records: {} })
     await ok('configs set --cluster log.retention.ms=6d --yes')

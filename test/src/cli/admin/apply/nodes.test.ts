@@ -41,6 +41,7 @@ test('a pruned config is judged by the default of each broker that has a replica
   for (const topic of ['near', 'far']) await cluster.produce(topic, [OLD])
   const plan = async () => (await apply("owns: { topics: '*' }\ntopics: [near, far]", '--prune -y')).stderr
   assert.match(await plan(), /add --allow-data-loss far$/m)
+  assert.match((await apply('owns: { topics: far }\ntopics: [far]', '--prune -y')).stdout, /DATA LOSS\. On node 4: /)
   await fourth.stop()
   assert.match(await plan(), /add --allow-data-loss far$/m)
 })
