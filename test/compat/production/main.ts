@@ -161,13 +161,13 @@ async function checkRenewal({ machines, follow }: Setup): Promise<void> {
       `openssl s_client -connect ${host}:9092 < /dev/null 2> /dev/null | openssl x509 -noout -serial`,
     )
   const [before, serials] = [await pids(), await Promise.all(NODES.map(served))]
-  await machines['kafka-1'].shell('echo num.partitions=5 >> /etc/ottla/server.properties')
+  await machines['kafka-1'].shell('echo "# edited" >> /etc/ottla/server.properties')
   await follow('Renew the certificates', 0)
   for (const host of NODES) await follow(START, 1, host)
   for (const [at, host] of NODES.entries())
     await eventually(async () => assert.notEqual(await served(host), serials[at]), WAIT_MS, 500)
   assert.deepEqual(await pids(), before)
-  await machines['kafka-1'].shell('grep num.partitions=5 /etc/ottla/server.properties')
+  await machines['kafka-1'].shell('grep "# edited" /etc/ottla/server.properties')
   const wrong = typeBlock(machines, 'scp -r ottla-setup/kafka-2 kafka-1:\nssh kafka-1 sudo sh kafka-2/install')
   await assert.rejects(wrong, /this machine has node 1 .* but this folder is for node 2/)
 }

@@ -1,7 +1,7 @@
 /** What the plan says about records, and what `--yes` permits. */
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
-import { answering, brokerForFiles } from './files.js'
+import { answering, brokerForFiles } from '../../cli/admin/apply/files.js'
 
 const DAY_MS = 86_400_000
 const aged = (days: number) => ({ key: 'k', value: 'x'.repeat(1000), timestamp: Date.now() - days * DAY_MS })
