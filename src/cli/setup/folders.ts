@@ -47,7 +47,9 @@ export function nodeFiles(site: Site, { id, host, isVoter }: SiteNode, { ca, byH
   const bound = isLoopback(host) ? host : ''
   const secret = (name: keyof Site['passwords'] | 'login.user' | 'login.password') =>
     `\${file:${ETC}/passwords.properties:${name}}`
-  const voters = site.nodes.filter(node => node.isVoter).map(node => `${node.id}@${node.host}:${PORTS.CONTROLLER}`)
+  const voters = site.nodes
+    .filter(node => node.isVoter && !node.isRemoved)
+    .map(node => `${node.id}@${node.host}:${PORTS.CONTROLLER}`)
   const options = {
     'node.id': `${id}`,
     'process.roles': isVoter ? 'broker,controller' : 'broker',

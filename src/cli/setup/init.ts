@@ -41,8 +41,7 @@ export async function init(session: AdminSession, flags: InitFlags): Promise<voi
   const nodes = site.nodes.filter(({ isRemoved }) => !isRemoved)
   for (const { host } of before?.nodes.filter(({ isRemoved }) => !isRemoved) ?? []) {
     const path = join(out, host, 'passwords.properties')
-    const old = existsSync(path) ? parseProperties(readFileSync(path, 'utf8'), path) : null
-    if (old?.ok) expectSameLogins(site, old.properties)
+    if (existsSync(path)) expectSameLogins(site, propertiesOf(readFileSync(path, 'utf8')))
   }
   const stores =
     certificates === undefined
@@ -59,7 +58,15 @@ export async function init(session: AdminSession, flags: InitFlags): Promise<voi
   write(admin, ofAdmin)
   // A node has the administrator's password anyway, and the runbook's commands run on its machine.
   const login = { 'admin.properties': ofAdmin['admin.properties']! }
-  for (const node of nodes) write(join(out, node.host), { ...nodeFiles(site, node, stores), ...login })
+  for (const node of nodes) {
+    const [files, path] = [nodeFiles(site, node, stores), join(out, node.host, 'server.properties')]
+    write(join(out, node.host), { ...files, ...login })
+    const [kept, wanted] = [readFileSync(path, 'utf8'), files['server.properties']!].map(propertiesOf)
+    if (['process.roles', 'controller.quorum.voters'].some(name => kept!.get(name) !== wanted!.get(name)))
+      session.terminal.note(
+        `Warning: ${path} has other voters than ${SITE_FILE}. To get a new one, delete it and run this again.`,
+      )
+  }
   await report(session, out, before, site, stores)
 }
 
@@ -91,6 +98,11 @@ async function report(session: AdminSession, out: string, before: Site | null, s
     `  scp -r ${shellWord(join(out, host))} ${host}:`,
     `  ssh ${host} sudo sh ${host}/install`,
   ])
+}
+
+function propertiesOf(text: string): ReadonlyMap<string, string> {
+  const file = parseProperties(text, '')
+  return file.ok ? file.properties : new Map()
 }
 
 /** Returns null for a new cluster. Refuses a folder that has other content, which may be what is left of a cluster. */

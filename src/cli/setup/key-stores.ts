@@ -8,7 +8,7 @@ import { Failure } from '../../kafka-client/failure.js'
 import { buildChain, isIssuedBy, readCertificate, validityOf } from '../../runtime/x509/certificate.js'
 import { checkPurposes } from '../../runtime/x509/purposes.js'
 import { CertificateAuthority } from '../../security/tls/certificate-authority.js'
-import { keyText, readPemCertificates, readPemKey } from '../../security/tls/pem.js'
+import { keyText, readPemCertificates, readPlainKey } from '../../security/tls/pem.js'
 import { AUTHORITY_DAYS_MIN, readAuthority } from '../certificates.js'
 import type { SiteNode } from './site.js'
 
@@ -71,8 +71,7 @@ export function readKeyStores(folder: string, nodes: readonly SiteNode[], now: n
   const storeOf = (host: string): string => {
     const text = read([`${host}.pem`]) || read([`${host}.key`, `${host}.crt`])
     if (text.trim() === '') throw new Error('there is no such file')
-    if (text.includes('ENCRYPTED')) throw new Error('the key is encrypted; decrypt it with `openssl pkey`')
-    const [key, chain] = [readPemKey(text, null), readPemCertificates(text)]
+    const [key, chain] = [readPlainKey(text), readPemCertificates(text)]
     const own = chain[0]!
     if (!own.checkPrivateKey(key)) throw new Error('the first certificate does not belong to the key')
     if (!(isIP(host) ? own.checkIP(host) : own.checkHost(host, { subject: 'never' })))

@@ -6,7 +6,7 @@ import { NAME } from '../../runtime/x509/form.js'
 import { addressBytes } from '../../runtime/x509/host-name.js'
 import { CLIENT_AUTH, SERVER_AUTH } from '../../runtime/x509/purposes.js'
 import { DAY_MS, encodeTime } from '../../runtime/x509/validity.js'
-import { keyText, pemText, readPemCertificates, readPemKey } from './pem.js'
+import { keyText, pemText, readPemCertificates, readPlainKey } from './pem.js'
 
 const OID = {
   commonName: '2.5.4.3',
@@ -77,7 +77,7 @@ export class CertificateAuthority {
 
   /** Loads an authority from its certificate and its EC or RSA key. Throws if they do not match or are not a CA's. */
   static fromPem(certificatePem: string, keyPem: string): CertificateAuthority {
-    const key = readPemKey(keyPem, null)
+    const key = readPlainKey(keyPem)
     const certificate = readPemCertificates(certificatePem).find(candidate => candidate.checkPrivateKey(key))
     if (certificate === undefined) throw new Error('the certificate does not match the key')
     if (!certificate.ca) throw new Error('the certificate is not that of a certificate authority')

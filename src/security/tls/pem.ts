@@ -70,6 +70,12 @@ export function readPemKey(text: string, password: string | null): KeyObject {
   }
 }
 
+/** Reads a private key for a command that takes no password. */
+export function readPlainKey(text: string): KeyObject {
+  if (/(BEGIN |4,)ENCRYPTED/.test(text)) throw new Error('the key is encrypted; decrypt it with `openssl pkey`')
+  return readPemKey(text, null)
+}
+
 /** Decrypts a PKCS #8 key with the legacy ciphers that OpenSSL 3 has turned off. */
 function openOldKey(der: Buffer, password: string): KeyObject {
   try {

@@ -151,6 +151,21 @@ test('a user can bring a CA, or certificates, which are checked', async t => {
   )
 })
 
+test('after a voter is replaced, the folders get the new quorum, and a kept file with the old one is named', async t => {
+  const { out, read, init, configOf } = setupIn(t)
+  await init('--hosts a,b,c,d')
+  writeFileSync(
+    join(out, 'admin/cluster.json'),
+    read('admin/cluster.json').replace('"isVoter": false', '"isVoter": true'),
+  )
+  const renew = async () => (await commands.run(`cluster init --out ${out} --hosts b,c,d`)).stderr
+  assert.equal((await renew()).match(/server\.properties has other voters/g)?.length, 3)
+  for (const host of ['b', 'c', 'd']) rmSync(join(out, host, 'server.properties'))
+  assert.equal(await renew(), '')
+  const { node } = configOf('d')
+  assert.deepEqual([node.roles.controller, node.quorumVoters.map(({ host }) => host)], [true, ['b', 'c', 'd']])
+})
+
 test('git ignores the folder', async t => {
   const { out, init } = setupIn(t)
   await init('--hosts a')
@@ -201,6 +216,9 @@ test('certificates that clients would refuse are refused: without their root, or
   await withCa.refuses('--hosts a', 1, /no root certificate/)
   trust(middle + root)
   await own.refuses(`--hosts b --certificates ${folder}`, 1, /lacks serverAuth/)
+  const sealed = ['pkey', '-in', 'root.key', '-aes128', '-passout', 'pass:secret', '-out', 'c.pem']
+  execFileSync('openssl', sealed, { cwd: folder })
+  await own.refuses(`--hosts c --certificates ${folder}`, 1, /decrypt it with/)
   await own.init(`--hosts a --certificates ${folder}`)
   await withCa.init('--hosts a')
   assert.equal(withCa.read('admin/clients/ca.pem'), middle + root)
