@@ -78,7 +78,7 @@ function limitsOf(...states: ((rule: Rule) => string)[]): Limits {
 /** Whether a topic may lose something that it keeps now. */
 function isStricter({ before, after, isUnknown }: Limited): boolean {
   const isLess = (['ms', 'bytes', 'replacedMs', 'tombstoneMs'] as const).some(limit => after[limit] < before[limit])
-  return isUnknown || isLess || (before.isTiered && !after.isTiered)
+  return isUnknown || isLess
 }
 
 /** The value that a broker gives to topics without their own, after a step of the cluster. */
