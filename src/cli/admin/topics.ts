@@ -21,6 +21,7 @@ import {
   createTopic,
   deleteTopic,
   expectChangeable,
+  expectSettled,
   healthOf,
   KEYS_MOVE,
   type TopicOptions,
@@ -188,6 +189,7 @@ export async function alter(
   const result = { topic, previous, partitions }
   if (partitions < previous) throw new Failure(`topic '${topic}' has ${previous} partitions, and none can be removed`)
   if (partitions > previous) {
+    await expectSettled(client, [topic])
     if (!(await session.confirm(`add ${counted(partitions - previous, 'partition')} to ${topic}`, result, [KEYS_MOVE])))
       return
     await createPartitions(client, topic, partitions)

@@ -54,7 +54,6 @@ export async function expectSettled(client: Client, names: readonly string[]): P
 
 /** Adds partitions until the topic has `count` in total. */
 export async function createPartitions(client: Client, name: string, count: number): Promise<void> {
-  await expectSettled(client, [name])
   const request = {
     topics: [{ name, count, assignments: null }],
     timeoutMs: client.brokerTimeoutMs,

@@ -46,7 +46,7 @@ async function guideNode(t: TestContext) {
       working = work().finally(() => stop.resolve('done'))
       working.catch(() => {})
     }
-    const logging = { ...(await createLogger('silent', 'text', () => {})), logger }
+    const logging = { ...(await createLogger('silent', 'text', () => {})), logger, readyLogger: logger }
     const status = await runBroker(config, {}, logging, stopRequests, { onReady, seed })
     await working
     return { status, log: logger.lines.map(({ level, message }) => `${level} ${message}`).join('\n') }

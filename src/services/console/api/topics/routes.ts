@@ -9,6 +9,7 @@ import {
   createTopic,
   deleteTopic,
   expectNotInternal,
+  expectSettled,
   untilLed,
 } from '../../../../kafka-client/admin/topics.js'
 import { findTopics, type Topic, topicNames } from '../../../../kafka-client/partitions.js'
@@ -78,6 +79,7 @@ async function create(request: HttpRequest, context: ConsoleContext): Promise<To
 async function addPartitions(request: HttpRequest, context: ConsoleContext): Promise<TopicChange> {
   const { topic, id, partitions } = await parseBody(request, { ...SEEN_TOPIC, partitions: partitionCount })
   await expectChangeable(context, topic, id)
+  await expectSettled(context.client, [topic])
   await createPartitions(context.client, topic, partitions)
   return untilUsable(context, topic, partitions)
 }

@@ -29,7 +29,6 @@ test('one invalid definition creates no topic', async t => {
     [{ 'a.b': 1, a_b: 1 }, /^topics.a_b: collides with a.b/],
     [{ __consumer_offsets: 1 }, /internal topic/],
     [{ old: 1 }, /^topics.old: the topic exists with 2 partitions, and none can be removed$/],
-    [{ old: 3 }, /^topics.old: the topic exists with 2 partitions/],
   ]
   for (const [topics, message] of cases) {
     await assert.rejects(kafka.createTopics({ good: 1, ...topics }), { name: 'TypeError', message })
