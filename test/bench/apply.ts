@@ -60,7 +60,7 @@ export async function applyBench(args: readonly string[]): Promise<void> {
     await measure('create all', ['apply', file, '--yes'], 1)
     await measure('plan without changes', ['apply', file, '--dry-run'])
     await measure('the same with `--prune`', ['apply', file, '--dry-run', '--prune'])
-    await measure('export', ['export'])
+    await measure('`export --json`', ['export', '--json'])
     await measure('`schemas list`', ['schemas', 'list'])
     await node.end()
   }
