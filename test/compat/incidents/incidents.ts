@@ -15,8 +15,8 @@ import { filesOf } from '../damage/disk.js'
 import { overwrite } from '../damage/faults.js'
 import { type Site, WAIT_MS } from './site.js'
 
-/** Runs the commands of the advice that begin with these words, and returns their output. */
-export type Follow = (words: string) => Promise<string>
+/** Runs the commands of the advice that begin with these words, by default with --yes, and returns their output. */
+export type Follow = (words: string, flag?: string) => Promise<string>
 
 export type Repair = (follow: Follow, report: DoctorReport) => Promise<unknown>
 
@@ -44,7 +44,11 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     findings: ['broker-down', 'connection-refused', 'under-replicated', 'voter-behind'],
     async begin(site) {
       await site.node(3).kill()
-      return () => site.node(3).start()
+      return async follow => {
+        // This advice is only for a node that is gone for good, and later incidents need the node.
+        assert.match(await follow('ottla cluster remove 3', '--dry-run'), /replica/)
+        await site.node(3).start()
+      }
     },
   },
 

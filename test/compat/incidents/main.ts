@@ -68,12 +68,12 @@ async function diagnose(site: Site, incident: Incident): Promise<DoctorReport> {
 /** Ends the incident, and asserts that this has used each advised command. */
 async function followAdvice(site: Site, report: DoctorReport, end: Repair) {
   const left = new Set(report.causes.flatMap(({ steps }) => steps.flatMap(({ commands = [] }) => commands)))
-  await end(async words => {
+  await end(async (words, flag = '--yes') => {
     const commands = [...left].filter(command => command.startsWith(words))
     assert.notEqual(commands.length, 0, `the doctor does not advise ${words}`)
     let output = ''
     for (const command of commands) {
-      const confirmation = /^ottla (consume|certificates) /.test(command) ? '' : ' --yes'
+      const confirmation = /^ottla (consume|certificates) /.test(command) ? '' : ` ${flag}`
       output += outputOf(command, await site.shell(command + confirmation))
       left.delete(command)
     }
