@@ -4,7 +4,13 @@ import { writeFileSync } from 'node:fs'
 import { startCluster } from 'ottla'
 
 const password = randomUUID()
-const kafka = await startCluster({ brokers: 3, tls: true, registry: true, users: { admin: password }, superUsers: ['admin'] })
+const kafka = await startCluster({
+  brokers: 3,
+  tls: true,
+  registry: true,
+  users: { admin: password },
+  superUsers: ['admin'],
+})
 writeFileSync('ca.pem', kafka.ca)
 const properties = `bootstrap.servers=${kafka.bootstrapServers}
 security.protocol=SASL_SSL
